@@ -269,6 +269,41 @@ async fn an_undo_that_is_impossible_names_the_host_the_file_and_the_values() {
 }
 
 #[tokio::test]
+async fn flags_in_an_at_file_count() {
+    let bench = Bench::new();
+    let more = bench.path("more");
+    let main = format!(
+        "AURORA_FLAGS=( -mesos_master_address=zk://m:2181/mesos @{} )\n",
+        more.display()
+    );
+    fs::write(bench.path("flags"), main).unwrap();
+    let edit = bench.edit("flags", &json!({}));
+    assert!(
+        bench
+            .failed(edit.clone())
+            .await
+            .contains("more, which does not exist")
+    );
+    fs::write(&more, "# Ours\n\n-max_registration_delay=5mins\n").unwrap();
+    assert!(
+        bench
+            .failed(edit.clone())
+            .await
+            .contains("flags_form: arguments")
+    );
+    fs::write(&more, "-cluster_name\nwest\n").unwrap();
+    bench.done(edit).await;
+    let has = json!({ "flags": { "file": { "file": bench.path("flags"), "has": { "cluster_name": "west" } } } });
+    assert_eq!(
+        bench
+            .check(serde_json::from_value(has).unwrap())
+            .await
+            .finding,
+        Finding::Holds
+    );
+}
+
+#[tokio::test]
 async fn a_repeated_edit_saves_no_isolated_file_as_the_original() {
     let bench = Bench::new();
     fs::write(bench.path("flags"), data("debian")).unwrap();

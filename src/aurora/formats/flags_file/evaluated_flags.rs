@@ -80,7 +80,11 @@ impl ShellProbe {
 pub struct EvaluatedFlags {
     pub flags: Flags,
     /// The words of the command line, or of the variable that holds most of them.
-    words: Vec<String>,
+    pub words: Vec<String>,
+    /// `None` unless the file has the command of the start, or a script that reads the file has it.
+    pub command: Option<StartCommand>,
+    /// When the newest file was written that the command names with `@`.
+    pub at_files_ms: Option<i64>,
     /// That variable; `None` if the file has the command.
     list: Option<FlagList>,
     /// A variable that the file does not set. Its value may be unknown or secret, so no edit writes it out.
@@ -91,6 +95,16 @@ pub struct EvaluatedFlags {
     pub is_by_text: bool,
     /// Every variable with its value. Empty if the file's own command, or a script that reads the file, decides.
     variables: Vec<(String, String)>,
+}
+
+/// The command that starts the scheduler.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StartCommand {
+    /// The words up to the scheduler's program or class.
+    pub program: Vec<String>,
+    pub args: Vec<String>,
+    /// The variables that the script exports. They may be secret.
+    pub environment: BTreeMap<String, String>,
 }
 
 /// A variable that holds flags.
@@ -148,6 +162,8 @@ impl EvaluatedFlags {
         Self {
             flags: script.flags,
             guessed: script.guessed,
+            command: script.command,
+            at_files_ms: script.at_files_ms,
             variables: Vec::new(),
             ..self
         }
@@ -331,8 +347,11 @@ impl FlagsFile {
     /// Several variables hold flags, and only the unit knows which of them count.
     pub fn evaluate_text(&self) -> Result<EvaluatedFlags, FlagsFileError> {
         if self.form != FlagsFileForm::Environment {
+            let words = self.written_command().unwrap_or_default();
+            let command = from_command(&words, BTreeMap::new()).ok();
             return Ok(EvaluatedFlags {
                 flags: self.flags(),
+                command: command.and_then(|command| command.command),
                 ..EvaluatedFlags::default()
             });
         }
@@ -342,6 +361,14 @@ impl FlagsFile {
             .map(|region| self.shell_variable(region))
             .collect();
         self.evaluate_settings(&settings)
+    }
+
+    /// The words of a unit's command. `None` if a variable or a specifier is among them.
+    fn written_command(&self) -> Option<Vec<String>> {
+        let words = split_words(&self.text, self.commands().next()?);
+        let words: Vec<_> = words.into_iter().map(|word| word.text).collect();
+        let is_plain = words.iter().all(|word| !word.contains(['$', '%']));
+        is_plain.then_some(words)
     }
 
     fn shell_variable(&self, region: &Region) -> ShellVariable {
@@ -401,7 +428,7 @@ impl FlagsFile {
             )));
         }
         let evaluated = match (output.start_command, self.form.has_command()) {
-            (Some(line), true) => from_command(&line),
+            (Some(line), true) => from_command(&line, output.environment),
             (None, true) if output.reached_end => Err(FlagsFileError::NotHere(
                 "it does not start a program".to_owned(),
             )),
@@ -431,13 +458,6 @@ impl FlagsFile {
             && let Some(command) = output.removals.iter().find(|rm| removes_log(rm, log))
         {
             return Err(FlagsFileError::DeletesLog(excerpt(&command.join(" "))));
-        }
-        if let Some(word) = evaluated.words.iter().find(|word| word.starts_with('@')) {
-            let why = format!(
-                "the scheduler reads more flags from {}",
-                word.trim_start_matches('@')
-            );
-            return Err(FlagsFileError::FlagsUnknown(why));
         }
         // A value that begins like this is not a flag, and not one of the words.
         let values = evaluated
@@ -566,6 +586,8 @@ impl FlagsFile {
                 is_array,
                 has_flag_variables,
             }),
+            command: None,
+            at_files_ms: None,
             unset_variable: None,
             guessed: BTreeMap::new(),
             is_by_text: false,
@@ -677,17 +699,24 @@ fn removes_log(command: &[String], log: &str) -> bool {
         })
 }
 
-fn from_command(line: &[String]) -> Result<EvaluatedFlags, FlagsFileError> {
+fn from_command(
+    line: &[String],
+    environment: BTreeMap<String, String>,
+) -> Result<EvaluatedFlags, FlagsFileError> {
     let texts: Vec<&str> = line.iter().map(String::as_str).collect();
-    let from = first_argument(&texts).unwrap_or(line.len());
-    let words = line.get(from..).unwrap_or_default().to_vec();
-    let flags = Flags::from_words(&words);
-    if flags.flags.is_empty() {
+    let (program, words) = line.split_at(first_argument(&texts).unwrap_or(line.len()));
+    let flags = Flags::from_words(words);
+    if flags.flags.is_empty() && !words.iter().any(|word| word.starts_with('@')) {
         return Err(FlagsFileError::NotHere(runs_without_flags(&texts)));
     }
     Ok(EvaluatedFlags {
         flags,
-        words,
+        words: words.to_vec(),
+        command: Some(StartCommand {
+            program: program.to_vec(),
+            args: words.to_vec(),
+            environment,
+        }),
         ..EvaluatedFlags::default()
     })
 }
@@ -696,6 +725,7 @@ fn from_command(line: &[String]) -> Result<EvaluatedFlags, FlagsFileError> {
 #[derive(Default)]
 struct ProbeOutput {
     start_command: Option<Vec<String>>,
+    environment: BTreeMap<String, String>,
     variables: Vec<ShellVariable>,
     unknown_command: Option<String>,
     removals: Vec<Vec<String>>,
@@ -719,6 +749,14 @@ impl ProbeOutput {
                     if output.start_command.replace(line).is_some() {
                         output.unknown_command = Some("several starts".to_owned());
                     }
+                }
+                "environment" => {
+                    let variables = words.by_ref().take_while(|word| !word.is_empty());
+                    let variables = variables.filter(|word| !word.starts_with("_fl_"));
+                    output.environment.extend(variables.filter_map(|word| {
+                        let (name, value) = word.split_once('=')?;
+                        Some((name.to_owned(), value.to_owned()))
+                    }));
                 }
                 "set" => {
                     let [name, kind, value] =

@@ -6,6 +6,7 @@
 # those of the script.
 # Output, with a zero byte after each word:
 #   started COUNT WORD…                    the command that starts the scheduler
+#   environment NAME=VALUE… (empty word)   the variables of that command
 #   set NAME array|text VALUE COUNT WORD…  a variable
 #   unknown COMMAND                        a command that would have to be run to find out
 #   removes COUNT WORD…                    an `rm` that a start would run
@@ -76,7 +77,12 @@ _fl_judge() {
   done
   if [[ " $* " == *[/\ ]'mesos-log '* ]]; then _fl_named=; fi
   if [[ $_fl_by = exec || -n $_fl_named || " $* " == *SchedulerMain\ * || " $*" == *' -mesos_master_address'* ]]; then
-    _fl_tell started $# "$@"
+    local _fl_variables=()
+    while IFS= read -r -d '' _fl_word; do
+      _fl_variables+=("$_fl_word")
+    done < <(eval "$_fl_prefix command -p cat /proc/self/environ")
+    # In one piece, because a start in the background writes at the same time.
+    _fl_tell started $# "$@" environment ${_fl_variables[@]+"${_fl_variables[@]}"} ''
   else
     _fl_tell unknown "$*"
   fi
@@ -141,13 +147,15 @@ _fl_word_end() {
 # Splits a command as written into its words and its redirections.
 _fl_take_apart() {
   local _fl_left=$1 _fl_word= _fl_end=0
-  _fl_words= _fl_name= _fl_streams=
+  _fl_words= _fl_name= _fl_streams= _fl_assigned=
   while [[ -n $_fl_left ]]; do
     _fl_word_end "$_fl_left"
     _fl_word=${_fl_left:0:_fl_end}
     if [[ $_fl_word == *[\<\>]* && $_fl_word == $_fl_stream && $_fl_word != [\<\>]\(* ]]; then _fl_streams=$_fl_left; return 0; fi
     if [[ -n $_fl_name ]] || ! _fl_sets "$_fl_word"; then
       _fl_name=${_fl_name:-$_fl_word} _fl_words+=" $_fl_word"
+    elif [[ $_fl_word != *['`(']* ]]; then
+      _fl_assigned+=" $_fl_word"
     fi
     _fl_left=${_fl_left:_fl_end+1}
   done
@@ -194,6 +202,7 @@ _fl_writes() {
 # Expands the words in a separate shell with the same variables, because this shell cannot see the commands inside them.
 _fl_hand_over() {
   local _fl_options=
+  _fl_prefix=$_fl_assigned
   _fl_find_unset "$_fl_words"
   if [[ $- == *f* ]]; then _fl_options='set -f'; fi
   exec "$_fl_bash" --noprofile --norc -c "$BASH_EXECUTION_STRING" "$0" judged "$@" >&3 \

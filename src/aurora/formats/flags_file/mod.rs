@@ -188,9 +188,14 @@ impl FlagsFile {
 
     /// Returns the flags in the words of a command line, without those of the program that starts the scheduler.
     pub fn flags_from_argv(args: &[String]) -> Flags {
+        Flags::from_words(Self::arguments_in(args))
+    }
+
+    /// Returns the words of a command line that are the scheduler's own.
+    pub fn arguments_in(args: &[String]) -> &[String] {
         let texts: Vec<&str> = args.iter().map(String::as_str).collect();
-        let from = scheduler_arguments(&texts).unwrap_or(0);
-        Flags::parse_args(texts.into_iter().skip(from))
+        args.get(scheduler_arguments(&texts).unwrap_or(0)..)
+            .unwrap_or_default()
     }
 
     pub const fn form(&self) -> FlagsFileForm {

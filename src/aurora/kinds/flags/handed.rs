@@ -8,8 +8,12 @@ use std::{
     time::Duration,
 };
 
-use super::environment::{ServiceEnvironment, ServiceOnHost};
+use super::{
+    at_files,
+    environment::{ServiceEnvironment, ServiceOnHost},
+};
 use actions::program_cache::{ProgramCache, ProgramOutput};
+use aurora::flags::Flags;
 use aurora::flags_file::{
     FlagsFile, FlagsFileError, StartScript,
     evaluated_flags::{EvaluatedFlags, ShellProbe},
@@ -67,7 +71,24 @@ impl FlagsEvaluation<'_> {
         {
             return Ok(EvaluatedFlags::from_text(flags));
         }
-        handed.map_err(|error| format!("{}: {error}", self.path))
+        let handed = handed.map_err(|error| format!("{}: {error}", self.path))?;
+        self.with_at_files(handed).await
+    }
+
+    async fn with_at_files(&self, mut found: EvaluatedFlags) -> Result<EvaluatedFlags, String> {
+        let args = found
+            .command
+            .as_ref()
+            .map_or(&found.words, |command| &command.args);
+        let expanded = at_files::expand(self.host, args).await;
+        let expanded = expanded.map_err(|why| format!("{}: {why}", self.path))?;
+        let added = Flags::parse_args(expanded.added.iter().map(String::as_str));
+        found.flags.flags.extend(added.flags);
+        found.at_files_ms = expanded.modified_ms;
+        if let Some(command) = &mut found.command {
+            command.args = expanded.args;
+        }
+        Ok(found)
     }
 
     /// Returns the flags that a start script passes if the flags file has this text.
@@ -84,9 +105,9 @@ impl FlagsEvaluation<'_> {
                 script.evaluate_probe(stdout, stderr)
             })
             .await?;
-        flags
-            .map(Some)
-            .map_err(|error| format!("{}, which reads {}: {error}", script.path(), self.path))
+        let flags = flags
+            .map_err(|error| format!("{}, which reads {}: {error}", script.path(), self.path))?;
+        self.with_at_files(flags).await.map(Some)
     }
 
     /// The outer error means that the shell gave no answer.

@@ -5,6 +5,7 @@
 //! in the session and next to the file before the file is changed. If somebody else has changed the file since,
 //! the undo takes back only the edited flags. The service manager reloads a changed unit.
 
+mod at_files;
 mod edit;
 pub(crate) mod environment;
 pub(crate) mod handed;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use tokio::time::sleep;
 
 use super::{
-    MASTER_FLAG, compare_flags, flag_values, is_same_path, log, redact::redact_credentials,
-    store::ResolvedFlags,
+    MASTER_FLAG, at_files, compare_flags, flag_values, is_same_path, log,
+    redact::redact_credentials, store::ResolvedFlags,
 };
 use crate::{Flags, client::ClientError, schedulers::vars};
 use actions::{
@@ -18,11 +18,13 @@ use actions::{
     restarts::retry_on_restart,
 };
 use aurora::{flags::Flags as Given, flags_file::FlagsFile};
-use hosts::{Host, HostError, PortState};
+use hosts::{Host, HostError, PortState, ProcessInfo};
 use text::units::{master_address::MasterAddress, release};
 
 /// Flags that name a directory on the host.
 const DIRECTORY_FLAGS: [&str; 2] = ["native_log_file_path", "backup_dir"];
+/// A host knows the start of a process only to the second.
+const START_SLACK_MS: i64 = 1_000;
 /// The flag that contains only the port.
 pub(crate) const PORT_FLAG: &str = "http_port";
 /// Flags and the inventory variables with the same meaning.
@@ -297,13 +299,10 @@ async fn flags_of_process(
     service: &Text,
 ) -> Result<(String, Given), String> {
     let processes = find_processes(context, context.host_name, service).await?;
-    // A wrapper of the scheduler shows the flags as one word or not at all.
-    let (given, process) = processes
-        .alive
-        .iter()
-        .map(|process| (FlagsFile::flags_from_argv(&process.args), process))
-        .max_by_key(|(given, _)| given.flags.len())
-        .filter(|(given, _)| !given.flags.is_empty())
+    let (_, process) = with_most_flags(&processes.alive)
+        .filter(|(given, process)| {
+            !given.flags.is_empty() || process.args.iter().any(|arg| arg.starts_with("@/"))
+        })
         .ok_or_else(|| format!("no process of {service} shows flags"))?;
     let source = format!("{service} (process {})", process.pid);
     if process.may_be_truncated() {
@@ -311,5 +310,28 @@ async fn flags_of_process(
             "the host shows only the beginning of the command line of {source}"
         ));
     }
-    Ok((source, given))
+    let given = flags_with_at_files(context, process).await;
+    Ok((
+        source.clone(),
+        given.map_err(|why| format!("{source}: {why}"))?,
+    ))
+}
+
+/// A wrapper of the scheduler shows the flags as one word or not at all.
+pub(crate) fn with_most_flags(processes: &[ProcessInfo]) -> Option<(Given, &ProcessInfo)> {
+    let all = processes.iter();
+    all.map(|process| (FlagsFile::flags_from_argv(&process.args), process))
+        .max_by_key(|(given, _)| given.flags.len())
+}
+
+/// A file shows what the process has read only if it is older.
+pub(crate) async fn flags_with_at_files(
+    context: &Context<'_>,
+    process: &ProcessInfo,
+) -> Result<Given, String> {
+    let expanded = at_files::expand(&*context.host, FlagsFile::arguments_in(&process.args)).await?;
+    if expanded.modified_ms > Some(process.started_ms + START_SLACK_MS) {
+        return Err("a file with its flags has changed since its start".to_owned());
+    }
+    Ok(Given::parse_args(expanded.args.iter().map(String::as_str)))
 }

@@ -583,7 +583,11 @@ impl ResolvedFlags {
         let why = why.unwrap_or_else(|| {
             "it cannot be edited safely, because the resulting flags would be unknown; edit it by hand".to_owned()
         });
-        failed(format!("{}: {why}", store.path))
+        let other_file = text_if(
+            before.at_files_ms.is_some(),
+            ". If these flags are in the file after the @, make that `flags_file`, with `flags_form: arguments`",
+        );
+        failed(format!("{}: {why}{other_file}", store.path))
     }
 
     fn validate_edited(

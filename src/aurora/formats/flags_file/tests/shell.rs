@@ -421,11 +421,26 @@ fn bashisms_in_sh_scripts_are_refused() {
             "{line}: {result:?}"
         );
     }
-    let more = handed(&file(
-        "#!/bin/sh\nexec aurora-scheduler -a=1 @/etc/aurora/more\n",
-    ))
-    .unwrap_err();
-    assert!(more.to_string().contains("/etc/aurora/more"), "{more}");
+}
+
+#[test]
+fn the_command_of_a_script_comes_with_the_variables_that_it_would_get() {
+    let script = "#!/bin/bash\nKEPT=1\nexport IP=10.0.0.1\nJAVA_OPTS=(-Xmx1g -Da=b)\n\
+        JAVA_OPTS=\"${JAVA_OPTS[*]}\" exec chpst -u aurora /bin/aurora-scheduler -a=1 @/more\n";
+    let command = handed(&FlagsFile::parse(script.as_bytes()).unwrap())
+        .unwrap()
+        .command
+        .unwrap();
+    assert_eq!(
+        command.program,
+        ["chpst", "-u", "aurora", "/bin/aurora-scheduler"]
+    );
+    assert_eq!(command.args, ["-a=1", "@/more"]);
+    let value = |name| command.environment.get(name).map(String::as_str);
+    assert_eq!(
+        ["KEPT", "IP", "JAVA_OPTS"].map(value),
+        [None, Some("10.0.0.1"), Some("-Xmx1g -Da=b")]
+    );
 }
 
 #[test]
