@@ -185,6 +185,13 @@ pub fn check_value(
     let Some((kind, _)) = rule_for(name).or(negated) else {
         return Ok(());
     };
+    // Both parsers drop quotes around a value.
+    let value = value.map(|text| {
+        let inside = text
+            .strip_prefix('"')
+            .and_then(|text| text.strip_suffix('"'));
+        inside.unwrap_or(text)
+    });
     let text = value.unwrap_or_default();
     let why = match (kind, value) {
         (ValueKind::Time, Some(_)) => TimeAmount::parse(text).err().map(|why| why.to_string()),
@@ -231,7 +238,7 @@ fn expected_instead(
             "a path with at least one directory",
         ),
         ValueKind::Endpoints => (
-            text.split(',').all(is_endpoint),
+            text.trim_end_matches(',').split(',').all(is_endpoint),
             "host:port, separated by commas",
         ),
         ValueKind::Credentials => (text.contains(':'), "user:password"),
@@ -385,6 +392,8 @@ mod tests {
             ("backup_dir", Some("backups"), "0.22.0", None),
             ("native_log_file_path", Some("data/db"), "0.22.0", None),
             ("zk_endpoints", Some("a:2181,b:2181"), "0.22.0", None),
+            ("zk_endpoints", Some("a:2181,"), "0.18.0", None),
+            ("backup_interval", Some("\"30mins\""), "0.22.0", None),
             (
                 "zk_endpoints",
                 Some("a,b:2181"),
