@@ -20,3 +20,6 @@ mod wrap;
 pub use archive_format::{ArchiveFormat, unpacked_bytes_max};
 pub use from_bytes::{NotText, from_bytes};
 pub use wrap::{break_code, truncate, truncate_start, wrap, wrap_hanging};
+
+/// A check that runs a service's own program gives it this argument. Such a process is not the service.
+pub const CHECK_MARK: &str = "-firstlight_end_1";

@@ -53,8 +53,45 @@
   damage: ["sed -i.old 's/^EXTRA_SCHEDULER_ARGS=./&-zk_use_curator=true /' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
   ends: before-the-stop
   codes: [22, 22]
-  says: has no flag -zk_use_curator
+  says: -zk_use_curator
   fails: ready
+- on: aurora
+  damage: ["sed -i.old '$a JAVA_OPTS=-XX:+UseConcMarkSweepGC' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: UseConcMarkSweepGC
+- on: stopped-aurora
+  damage: ["sed -i.old 's|^EXTRA_SCHEDULER_ARGS=.|&-backup_intervall=30mins |' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: -backup_intervall
+- on: stopped-aurora
+  damage: ["sed -i.old 's|^EXTRA_SCHEDULER_ARGS=.|&-webhook_config=/no/webhook.json |' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: -webhook_config
+- on: stopped-aurora
+  damage: ["sed -i.old 's|^EXTRA_SCHEDULER_ARGS=.|&-max_flapping_task_delay=5min |' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: -max_flapping_task_delay
+- on: stopped-aurora
+  damage: ["sed -i.old 's|^LIBPROCESS_IP=.*|LIBPROCESS_IP=192.0.2.42|' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: 192.0.2.42
+# A name with an empty label has no address, and no name server is asked.
+- on: stopped-aurora
+  damage: ["sed -i.old 's|^ZK_ENDPOINTS=.|&zk3..invalid:2181,|' s1/etc/default/aurora-scheduler", "cd s1/etc/default && mv aurora-scheduler.old aurora-scheduler"]
+  ends: before-the-stop
+  codes: [22, 22]
+  says: zk3..invalid
+- { on: aurora, damage: [rm s1/usr/lib/libmesos.so, touch s1/usr/lib/libmesos.so], ends: before-the-stop, codes: [22, 22], says: libmesos.so }
+- on: stopped-aurora
+  damage: ["echo -backup_interval=30mins >s1/more && sed -i \"s|^EXTRA_SCHEDULER_ARGS=.|&@$PWD/s1/more -kerberos_server_keytab=/no/keytab |\" s1/etc/default/aurora-scheduler", ":"]
+  ends: completes
+  codes: [22, 0]
+  says: /no/keytab
 - on: stopped-aurora
   mount: mount --bind -o ro s1/var/lib/aurora/scheduler/backups s1/var/lib/aurora/scheduler/backups
   ends: before-the-stop

@@ -296,7 +296,12 @@ pub(crate) async fn find_processes_or_lock_holder(
     let all = host.processes().await?;
     let (mut alive, mut undecided) = (Vec::new(), Vec::new());
     if let Some(text) = &matches {
-        for process in all.iter().filter(|process| !process.is_zombie) {
+        let is_check =
+            |process: &ProcessInfo| process.args.iter().any(|arg| arg == text::CHECK_MARK);
+        for process in all
+            .iter()
+            .filter(|process| !process.is_zombie && !is_check(process))
+        {
             match process.command_line_contains(text) {
                 Some(true) => alive.push(process.clone()),
                 Some(false) => {}

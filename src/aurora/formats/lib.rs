@@ -11,6 +11,7 @@ pub mod changes;
 pub mod clusters;
 pub mod consistency;
 mod cursor;
+pub mod flag_check;
 pub mod flags;
 pub mod flags_file;
 pub mod impact;

@@ -23,6 +23,8 @@ pub fn write(layout: &Layout, plan: &ClusterPlan) -> Result<()> {
         home.create()?;
         write_file(&home.flags_file(), &flags_file(plan, scheduler, &home))?;
         write_script(&home.startup(), &startup_script(plan, scheduler, &home))?;
+        write_script(&home.launcher(), &launcher_script(plan, &home))?;
+        write_file(&home.libmesos(), "")?;
         write_script(&home.mesos_log(), &mesos_log_script(plan))?;
         write_file(&home.log_file(), "")?;
     }
@@ -103,8 +105,8 @@ fn startup_script(
          # Reads the settings and becomes the scheduler.\n\
          set -e\n\
          . {flags}\n\
-         export LIBPROCESS_IP LIBPROCESS_PORT\n\
-         exec {program} practice __scheduler {home} {CLASS} \\\n\
+         export LIBPROCESS_IP LIBPROCESS_PORT JAVA_OPTS MESOS_NATIVE_JAVA_LIBRARY={libmesos}\n\
+         exec {launcher} \\\n\
          \x20 -cluster_name=\"$CLUSTER_NAME\" \\\n\
          \x20 -hostname={address} \\\n\
          \x20 {own_flag} \\\n\
@@ -124,8 +126,16 @@ fn startup_script(
             format!("-ip={}", scheduler.address)
         },
         flags = quoted(&home.flags_file()),
-        program = quoted(&plan.program),
-        home = quoted(home.dir()),
+        libmesos = quoted(&home.libmesos()),
+        launcher = quoted(&home.launcher()),
+    )
+}
+
+fn launcher_script(plan: &ClusterPlan, home: &SchedulerHome) -> String {
+    format!(
+        "#!/bin/sh\nexec {} practice __scheduler {} {CLASS} \"$@\"\n",
+        quoted(&plan.program),
+        quoted(home.dir())
     )
 }
 

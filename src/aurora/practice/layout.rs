@@ -142,6 +142,16 @@ impl SchedulerHome {
         self.dir.join("usr/bin/aurora-scheduler-startup")
     }
 
+    /// The stand-in for the script in Aurora's packages that starts Java.
+    pub fn launcher(&self) -> PathBuf {
+        self.dir.join("usr/lib/aurora/bin/aurora-scheduler")
+    }
+
+    /// An empty file, without which the scheduler does not start.
+    pub fn libmesos(&self) -> PathBuf {
+        self.dir.join("usr/lib/libmesos.so")
+    }
+
     /// The stand-in for Mesos's own tool.
     pub fn mesos_log(&self) -> PathBuf {
         self.dir.join("usr/bin/mesos-log")
@@ -206,6 +216,7 @@ impl SchedulerHome {
         let files = [
             self.flags_file(),
             self.startup(),
+            self.launcher(),
             self.log_dir(),
             self.log_file(),
             self.pid_file(),

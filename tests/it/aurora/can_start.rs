@@ -138,6 +138,127 @@ async fn what_is_not_certain_only_warns() {
     }
 }
 
+/// Every flag that a start needs.
+const REQUIRED: &str = "-cluster_name=w -zk_endpoints=127.0.0.1:9 -serverset_path=/a -backup_dir=/b -mesos_master_address=127.0.0.1:9";
+
+impl Site {
+    /// Writes a program that notes its user, its options and its arguments, and answers as Aurora 0.22.0 does. Returns a start
+    /// script that runs it with these flags.
+    fn start_script(&self, program: &str, text: &str, words: &str) -> String {
+        let (home, path) = (self.dir.path().display(), self.dir.path().join(program));
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        let script = format!(
+            r#"#!/bin/sh
+# SchedulerMain {text}
+echo "$(id -un) $JAVA_OPTS $*" >>{home}/backups/asked
+case "$*" in
+*intervall*) echo 'E0105 12:09:57.294 [main, CommandLine] Unknown option: -backup_intervall ' >&2 ;;
+*) echo "E0105 12:09:48.591 [main, CommandLine] Was passed main parameter '-firstlight_end_1' but no main parameter was defined" >&2 ;;
+esac
+exit 1
+"#
+        );
+        fs::write(&path, script).unwrap();
+        set_mode(&path, 0o755);
+        fs::write(self.dir.path().join("libmesos.so"), "").unwrap();
+        format!(
+            "#!/bin/bash\nJAVA_OPTS=(-Xmx20g -server -Djava.library.path={home})\n\
+             JAVA_OPTS=\"${{JAVA_OPTS[*]}}\" exec {} {REQUIRED} -native_log_file_path={home}/db {words}\n",
+            path.display()
+        )
+    }
+
+    fn take_calls(&self) -> Option<String> {
+        let file = self.dir.path().join("backups/asked");
+        let calls = fs::read_to_string(&file).ok()?;
+        fs::remove_file(file).unwrap();
+        Some(calls)
+    }
+}
+
+const LAUNCHER: &str = "aurora/bin/aurora-scheduler";
+
+#[tokio::test]
+async fn the_launcher_judges_the_flags_as_the_schedulers_user_and_without_its_log() {
+    let site = Site::new();
+    // The tables refuse this flag, but a site's own build may have it.
+    let good = site.start_script(LAUNCHER, "", "-zk_use_curator=true");
+    assert_found(site.check(&good).await, ("", ""));
+    let call = site.take_calls().unwrap();
+    assert!(
+        call.starts_with(&format!("{} -server -cluster_name=w ", site.user)),
+        "{call}"
+    );
+    assert!(
+        call.ends_with(" -firstlight_end_1 -firstlight_end_2\n"),
+        "{call}"
+    );
+    assert!(!call.contains("/db") && !call.contains(":9"), "{call}");
+
+    let misspelt = site.start_script(LAUNCHER, "", "-backup_intervall=1hrs");
+    assert_found(
+        site.check(&misspelt).await,
+        ("Unknown option: -backup_intervall", ""),
+    );
+    assert_found(
+        site.check(&good.replace("-serverset_path=/a", "")).await,
+        ("lacks -serverset_path", ""),
+    );
+    fs::remove_file(site.dir.path().join("libmesos.so")).unwrap();
+    assert_found(site.check(&good).await, ("libmesos.so", ""));
+}
+
+#[tokio::test]
+async fn no_script_of_the_site_is_run() {
+    let site = Site::new();
+    for (program, text) in [
+        ("local/bin/aurora-scheduler", ""),
+        ("aurora/bin/aurora-scheduler-wrapper", ""),
+        (LAUNCHER, "mesos-log initialize"),
+        (LAUNCHER, "-Xloggc:/var/log/gc"),
+    ] {
+        let script = site.start_script(program, text, "-zk_use_curator=true");
+        assert_found(
+            site.check(&script).await,
+            ("has no flag -zk_use_curator", ""),
+        );
+        assert_eq!(site.take_calls(), None, "{program} {text}");
+    }
+}
+
+#[tokio::test]
+async fn the_error_of_the_last_start_is_a_fault_until_something_has_changed() {
+    let site = Site::new();
+    let script = site.start_script(LAUNCHER, "", "");
+    let (now, hour) = (
+        std::time::SystemTime::now(),
+        std::time::Duration::from_hours(1),
+    );
+    for (error, written, fault) in [
+        ("The directory is on fire", now + hour, "on fire"),
+        ("The directory is on fire", now - hour, ""),
+        (
+            "Failed to recover the log: Corruption: bad block",
+            now + hour,
+            "",
+        ),
+        (
+            "java.net.BindException: Address already in use",
+            now + hour,
+            "",
+        ),
+    ] {
+        let log = site.dir.path().join("log");
+        fs::write(
+            &log,
+            format!("Exception in thread \"main\" java.lang.IllegalStateException: {error}\n"),
+        )
+        .unwrap();
+        fs::File::open(log).unwrap().set_modified(written).unwrap();
+        assert_found(site.check(&script).await, (fault, ""));
+    }
+}
+
 #[tokio::test]
 async fn a_directory_that_the_user_cannot_write_is_a_fault_and_a_missing_one_is_none() {
     let site = Site::new();

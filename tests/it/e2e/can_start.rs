@@ -41,13 +41,13 @@ fn a_changed_flags_file_only_warns_and_hides_its_secrets() {
     );
     add_flags(
         rig.cluster(),
-        "-backup_intervall=30mins -zk_digest_credentials=a:hunter2",
+        "-backup_interval=30mins -zk_digest_credentials=a:hunter2",
     );
     for args in [&["doctor", &inventory][..], &dry_run] {
         let out = rig.run(args).expect(0).out;
         let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            words.contains(differs) && words.contains("-backup_intervall=30mins is new"),
+            words.contains(differs) && words.contains("-backup_interval=30mins is new"),
             "{out}"
         );
         assert!(!out.contains("hunter2"), "{out}");
@@ -57,7 +57,7 @@ fn a_changed_flags_file_only_warns_and_hides_its_secrets() {
         out.contains("read the warnings") && out.contains("  ! ready"),
         "{out}"
     );
-    add_flags(rig.cluster(), "-zk_use_curator=true");
+    add_flags(rig.cluster(), "-backup_intervall=30mins");
     let out = rig.run(&["doctor", &inventory]).expect(22).out;
     assert!(!out.contains("a restore can run"), "{out}");
 }

@@ -84,7 +84,7 @@ fn the_error_of_a_start_is_in_doctor_and_in_the_diagnosis() {
             .ok()
             .filter(|text| text.contains("no_such_flag"))
     });
-    let error = "does not start: Was passed main parameter '-no_such_flag=1'";
+    let error = "does not start: Unknown option: -no_such_flag";
     let checked = rig.run(&["doctor", &rig.inventory(), "--json"]).expect(22);
     assert!(checked.out.contains(error), "{}", checked.out);
     let answers = super::rig::answers_text(Scenario::WipedLog)

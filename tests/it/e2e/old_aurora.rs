@@ -96,7 +96,7 @@ cat > java <<'END'
 exec -a "$(printf "%$((4095 - $(printf '%s\0' "${@:2}" | wc -c)))s" java)" "$@"
 END
 chmod +x java
-sed -i "s,^exec ,exec $PWD/java ," cluster/s1/usr/bin/aurora-scheduler-startup
+sed -i "s,^exec ,exec $PWD/java ," cluster/s1/usr/lib/aurora/bin/aurora-scheduler
 sed -i 's,^\( *\)pid_file: .*,\1matches: beyond-the-cut,' cluster/inventory.yaml
 "$1" practice service stop s1 --dir cluster || true
 "$1" practice service start s1 --dir cluster

@@ -32,7 +32,7 @@ fn recover_from(
     );
     fs::set_permissions(&launcher, fs::Permissions::from_mode(0o755)).unwrap();
     for host in hosts {
-        let script = rig.cluster().layout().home(host).startup();
+        let script = rig.cluster().layout().home(host).launcher();
         let text = fs::read_to_string(&script).unwrap();
         fs::write(script, text.replace(program, &launcher)).unwrap();
     }

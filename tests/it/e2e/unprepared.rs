@@ -158,7 +158,10 @@ fn the_scheduler_s_user_gets_new_directories_and_must_read_the_backup() {
         let ran = Command::new("sh")
             .args([
                 "-c",
-                include_str!("../../../src/aurora/kinds/schedulers/scheduler_dirs.sh"),
+                concat!(
+                    include_str!("../../../src/aurora/kinds/schedulers/as_user.sh"),
+                    include_str!("../../../src/aurora/kinds/schedulers/scheduler_dirs.sh")
+                ),
                 "sh",
                 mode,
                 "daemon",

@@ -21,12 +21,14 @@ use super::{
 use crate::flags::{Flag, Flags};
 
 const PROBE_SCRIPT: &str = include_str!("evaluated_flags.sh");
+/// What a service manager gives a service that has no `PATH` of its own.
+pub const SERVICE_PATH: &str = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Runs the script with the environment that a service manager gives. `SYSTEMCTL_SKIP_REDIRECT` keeps an init script
 /// from passing the call on to systemd.
 const PROBE_ARGV: [&str; 9] = [
     "env",
     "-i",
-    "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    SERVICE_PATH,
     "LC_ALL=C",
     "SYSTEMCTL_SKIP_REDIRECT=1",
     "bash",
@@ -752,7 +754,8 @@ impl ProbeOutput {
                 }
                 "environment" => {
                     let variables = words.by_ref().take_while(|word| !word.is_empty());
-                    let variables = variables.filter(|word| !word.starts_with("_fl_"));
+                    let variables =
+                        variables.filter(|word| !word.starts_with("_fl_") && word != SERVICE_PATH);
                     output.environment.extend(variables.filter_map(|word| {
                         let (name, value) = word.split_once('=')?;
                         Some((name.to_owned(), value.to_owned()))

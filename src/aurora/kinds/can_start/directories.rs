@@ -6,10 +6,11 @@ use actions::{prelude::*, program::sh};
 use hosts::{DiscardOutput, ProgramEnd, Run};
 
 /// A scheduler reads these files at its start.
-const FILE_FLAGS: [&str; 5] = [
+const FILE_FLAGS: [&str; 6] = [
     "framework_authentication_file",
     "shiro_ini_path",
-    "http_server_keytab",
+    "kerberos_server_keytab",
+    "webhook_config",
     "tier_config",
     "custom_executor_config",
 ];
@@ -34,9 +35,12 @@ pub(super) async fn check(
                 "{user} cannot use {path}, so the scheduler cannot start with its present log"
             )),
             // A container may have the file.
-            _ => findings.warnings.push(format!(
-                "its flags name {path}, which {user} cannot read on the host"
-            )),
+            _ => {
+                findings.lacks_a_file = true;
+                findings.warnings.push(format!(
+                    "its flags name {path}, which {user} cannot read on the host"
+                ));
+            }
         }
     }
 }

@@ -1,23 +1,38 @@
-//! `can_start`: says for each scheduler whether its next start would work, by its flags, its directories and its ports.
+//! `can_start`: says for each scheduler whether its next start would work.
 
 mod directories;
 mod flags;
+mod host_facts;
+mod last_start;
+mod launcher;
 mod ports;
+mod surroundings;
+
+use std::collections::BTreeSet;
 
 use futures_util::future::{join, join_all};
 
-use crate::{leaders::roster::required_var, log::verdict::parse_quorum, schedulers::vars};
+use self::host_facts::HostFacts;
+use crate::{
+    flags::{MASTER_FLAG, next_start::NextStart, running::with_most_flags},
+    leaders::roster::required_var,
+    log::verdict::parse_quorum,
+    schedulers::vars,
+    tasks::sweep::delay_on_cluster,
+};
 use actions::{kinds::process::find_processes, prelude::*};
 use aurora::{releases::AuroraVersion, vars::Vars};
 use hosts::ProcessInfo;
 
 fields! {
-    /// Fails if a scheduler is known not to start: for a flag, for a directory that it cannot write, or for a port that
-    /// another program has. It reads the host variables `flags_file`, `log_dir`, `backup_dir`, `log_file`, `api_url` and
-    /// `http_at`.
+    /// Fails if a scheduler is known not to start: for a flag or an option of Java, a directory that it cannot write, a
+    /// port that another program has, a missing libmesos, its replica's address, a name of ZooKeeper, or the error of its
+    /// last start. Unless a running scheduler proves the flags, the installed one checks them, without starting. It reads
+    /// the host variables `flags_file`, `log_dir`, `backup_dir`, `log_file`, `api_url` and `http_at`.
     ///
     /// Outputs: `obstacle` says why it fails. `warning` has the doubts, and the flags in which a file differs from the
-    /// running scheduler. `hosts` has both for each host.
+    /// running scheduler. `hosts` has both for each host. `reconciles_after_ms` is the time from the start to the first
+    /// implicit reconciliation, by these flags.
     pub struct CanStart {
         /// The group of the schedulers.
         pub among: String,
@@ -41,6 +56,7 @@ outputs! {
         hosts: Vec<HostStart>,
         obstacle: Option<String>,
         warning: Option<String>,
+        reconciles_after_ms: Option<u64>,
     }
 
     pub struct HostStart {
@@ -59,6 +75,12 @@ struct Findings {
     warnings: Vec<String>,
     /// What could not be tested, such as “ports”.
     untested: Vec<&'static str>,
+    /// A fault, unless all hosts are one machine.
+    among_machines: Option<String>,
+    machine: Option<String>,
+    /// True if the scheduler's user cannot read a file that a flag names.
+    lacks_a_file: bool,
+    reconciles_after_ms: Option<u64>,
 }
 
 /// One scheduler, as it is now.
@@ -74,6 +96,17 @@ struct Scheduler<'a> {
 impl Scheduler<'_> {
     fn var(&self, name: &str) -> Result<String, String> {
         required_var(self.context.env, self.context.host_name, name)
+    }
+
+    /// The process that has the flags.
+    fn process(&self) -> Option<&ProcessInfo> {
+        Some(with_most_flags(self.processes.as_ref()?)?.1)
+    }
+
+    /// True if the flags were written after the start of the running scheduler.
+    fn is_older_than(&self, next: &NextStart) -> bool {
+        self.process()
+            .is_some_and(|process| next.modified_ms > Some(process.started_ms))
     }
 
     fn version(&self) -> AuroraVersion {
@@ -117,7 +150,21 @@ impl Probe for CanStart {
             };
             (name.clone(), findings.unwrap_or_else(Findings::none))
         });
-        Ok(self.report(&join_all(found).await, quorum))
+        let mut found = join_all(found).await;
+        add_faults_among_machines(&mut found);
+        Ok(self.report(&found, quorum))
+    }
+}
+
+fn add_faults_among_machines(found: &mut [(HostName, Findings)]) {
+    let machines: BTreeSet<_> = found
+        .iter()
+        .filter_map(|(_, found)| found.machine.as_ref())
+        .collect();
+    if machines.len() > 1 {
+        for (_, findings) in found {
+            findings.faults.extend(findings.among_machines.take());
+        }
     }
 }
 
@@ -147,9 +194,29 @@ impl CanStart {
             vars: vars.ok().and_then(Result::ok),
         };
         let mut findings = Findings::default();
-        let next = flags::check(&scheduler, &mut findings).await;
+        let next = flags::next_start(&scheduler).await;
         directories::check(&scheduler, next.as_ref(), &mut findings).await;
         ports::check(&scheduler, next.as_ref(), &mut findings).await;
+        let Some(next) = next else {
+            // The checks of the inventory say why.
+            findings.untested.push("flags");
+            return findings;
+        };
+        let facts = HostFacts::read(&scheduler, &next).await;
+        match &facts {
+            Some(facts) => surroundings::check(&scheduler, facts, &mut findings).await,
+            None => findings.untested.push("libmesos and addresses"),
+        }
+        let facts = facts.unwrap_or_default();
+        let are_flags_good = flags::check(&scheduler, &next, &facts, &mut findings).await;
+        if scheduler.vars.is_none() && findings.faults.is_empty() {
+            last_start::check(&scheduler, &next, are_flags_good, &mut findings).await;
+        }
+        if next.flags.get(MASTER_FLAG) != Some(self.isolated.as_str()) {
+            let delay = delay_on_cluster(context, &next.flags).ok();
+            findings.reconciles_after_ms = delay.map(|delay| delay.as_millis() as u64);
+        }
+        findings.machine = facts.machine;
         findings
     }
 
@@ -190,6 +257,11 @@ impl CanStart {
         let outputs = StartOutputs {
             hosts: hosts.collect(),
             obstacle,
+            // Any host may lead.
+            reconciles_after_ms: found
+                .iter()
+                .filter_map(|(_, found)| found.reconciles_after_ms)
+                .min(),
             warning: Some(warnings).filter(|text| !text.is_empty()),
         };
         report.with_outputs(outputs.into())
@@ -248,6 +320,22 @@ mod tests {
             (HostName::from(host), findings)
         });
         check.report(&found, 2)
+    }
+
+    #[test]
+    fn a_loopback_address_is_a_fault_only_among_several_machines() {
+        for (machines, faults) in [(["a", "a"], 0), (["a", "b"], 1)] {
+            let mut found = machines.map(|machine| {
+                let findings = Findings {
+                    machine: Some(machine.to_owned()),
+                    among_machines: Some("a loopback address".to_owned()),
+                    ..Findings::default()
+                };
+                (HostName::from("s"), findings)
+            });
+            add_faults_among_machines(&mut found);
+            assert_eq!(found[0].1.faults.len(), faults);
+        }
     }
 
     #[test]

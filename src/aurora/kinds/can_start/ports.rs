@@ -91,8 +91,8 @@ async fn unproven_ports(scheduler: &Scheduler<'_>, next: Option<&NextStart>) -> 
     };
     let port = match next.variable_in_file(REPLICA_PORT) {
         None if opened.is_none() => {
-            next.variable_of_service(scheduler.context, REPLICA_PORT)
-                .await
+            let mut variables = next.variables_of_service(scheduler.context).await;
+            variables.remove(REPLICA_PORT)
         }
         in_file => in_file,
     };

@@ -8,7 +8,10 @@ use super::{
     store::FlagsStore,
 };
 use actions::prelude::*;
-use aurora::{flags::Flags as Given, flags_file::script_text::without_comments};
+use aurora::{
+    flags::Flags as Given,
+    flags_file::{evaluated_flags::StartCommand, script_text::without_comments},
+};
 
 pub(crate) struct NextStart {
     pub flags: Given,
@@ -16,7 +19,10 @@ pub(crate) struct NextStart {
     pub is_whole: bool,
     /// True if the shell could not follow the script.
     pub is_by_text: bool,
-    /// `None` if commands read the flags.
+    pub command: Option<StartCommand>,
+    /// True if the file uses a variable whose value is unknown.
+    pub has_unset_variable: bool,
+    /// When the flags were written last. `None` if commands read them.
     pub modified_ms: Option<i64>,
     /// The flags that depend on a variable with an unknown value.
     guessed: BTreeMap<String, String>,
@@ -42,7 +48,9 @@ impl NextStart {
             is_by_text: evaluated.is_by_text,
             flags: evaluated.flags,
             guessed: evaluated.guessed,
-            modified_ms: content.modified_ms,
+            command: evaluated.command,
+            has_unset_variable: evaluated.unset_variable.is_some(),
+            modified_ms: content.modified_ms.max(evaluated.at_files_ms),
             path: file.to_string(),
             text: without_comments(&String::from_utf8_lossy(&content.bytes)),
             service: store.service_on_host()?,
@@ -63,10 +71,19 @@ impl NextStart {
         assigned_value(&self.text, name)
     }
 
-    pub async fn variable_of_service(&self, context: &Context<'_>, name: &str) -> Option<String> {
+    /// True if an error names a flag whose value is not known for certain.
+    pub fn has_guess_in(&self, error: &str) -> bool {
+        let mut names = self.flags.flags.iter().map(|flag| &flag.name);
+        names.any(|name| self.is_guessed(name) && error.contains(&format!("-{name}")))
+    }
+
+    pub async fn variables_of_service(&self, context: &Context<'_>) -> BTreeMap<String, String> {
         let environment =
-            ServiceEnvironment::read(&*context.host, self.service.as_ref(), &self.path);
-        environment.await.value(name).cloned()
+            ServiceEnvironment::read(&*context.host, self.service.as_ref(), &self.path).await;
+        let variables = environment.variables.into_iter();
+        variables
+            .filter_map(|(name, value)| Some((name, value?)))
+            .collect()
     }
 }
 

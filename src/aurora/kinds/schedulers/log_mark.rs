@@ -71,6 +71,11 @@ impl LogMark {
         })
     }
 
+    /// When its newest file was written. `None` for a journal.
+    pub fn modified_ms(&self) -> Option<i64> {
+        self.files.iter().map(|file| file.modified_ms).max()
+    }
+
     /// Returns the end of what was written after the mark.
     pub async fn read_after(&self, context: &Context<'_>, log: &str) -> Result<Vec<u8>, String> {
         if let Some(unit) = log.strip_prefix(JOURNAL_PREFIX) {
@@ -78,7 +83,7 @@ impl LogMark {
             let after = after.map(|cursor| format!("--after-cursor={cursor}"));
             return journal(context, unit, TAIL_ENTRIES_MAX, after).await;
         }
-        let noted_ms = self.files.iter().map(|file| file.modified_ms).max();
+        let noted_ms = self.modified_ms();
         let mut bytes = Vec::new();
         for (path, stat) in newest_files(context, log).await?.into_iter().rev() {
             let mut files = self.files.iter();

@@ -60,7 +60,10 @@ impl KindField for Dirs {
     }
 }
 
-pub(crate) const SCRIPT: &str = include_str!("scheduler_dirs.sh");
+pub(crate) const SCRIPT: &str = concat!(
+    include_str!("as_user.sh"),
+    include_str!("scheduler_dirs.sh")
+);
 /// The script's exit code if it cannot become the user.
 const UNTESTED: i32 = 3;
 

@@ -4,16 +4,6 @@ mode=$1 user=$2 log=$3 backups=$4
 shift 4
 cd / || exit 1
 
-as_user() {
-    if [ "$(id -un)" = "$user" ]; then
-        "$@"
-    elif [ "$(id -u)" = 0 ]; then
-        chroot --userspec="$user:$(id -g -- "$user")" --groups="$(id -G -- "$user" | tr ' ' ,)" / "$@"
-    else
-        sudo -n -u "$user" -- "$@"
-    fi 2>/dev/null
-}
-
 nearest_existing() {
     if [ -e "$1" ] || [ -L "$1" ]; then printf '%s\n' "$1"; else nearest_existing "$(dirname -- "$1")"; fi
 }

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, str::FromStr, time::Duration};
 
 use super::old_flags;
-use FlagKind::{Bool, Data, Endpoints, Int, Required, Text, Time};
+use FlagKind::{Bool, Data, Endpoints, File, Int, Required, Text, Time};
 
 /// The form of a flag's value.
 #[derive(Clone, Copy)]
@@ -14,6 +14,7 @@ enum FlagKind {
     Required,
     Endpoints,
     Text,
+    File,
     Int,
     Bool,
     Time,
@@ -148,12 +149,12 @@ const TABLE: &[(&str, FlagKind, &str)] = &[
     ("thermos_executor_resources", Text, "[]"),
     ("thermos_home_in_sandbox", Bool, "false"),
     ("thrift_method_interceptor_modules", Text, "[]"),
-    ("tier_config", Text, "null"),
+    ("tier_config", File, "null"),
     ("transient_task_state_timeout", Time, "5mins"),
     ("unavailability_threshold", Time, "6mins"),
     ("update_affinity_reservation_hold_time", Time, "3mins"),
     ("viz_job_url_prefix", Text, ""),
-    ("webhook_config", Text, "null"),
+    ("webhook_config", File, "null"),
     ("zk_chroot_path", Text, "null"),
     ("zk_connection_timeout", Time, "10secs"),
     ("zk_digest_credentials", Text, "null"),
@@ -186,6 +187,7 @@ impl CheckedFlags {
     /// Reads the arguments after the class name. The error is the real parser's message.
     pub fn parse(args: &[String]) -> Result<Self, String> {
         let mut values = BTreeMap::new();
+        let args = with_at_files(args)?;
         let mut args = args.iter();
         while let Some(arg) = args.next() {
             let unknown = || {
@@ -195,12 +197,17 @@ impl CheckedFlags {
             };
             let bare = arg.strip_prefix('-').ok_or_else(unknown)?;
             let (name, value) = bare.split_once('=').unzip();
-            let &(name, kind, _) = find_flag(name.unwrap_or(bare)).ok_or_else(unknown)?;
+            let &(name, kind, _) = find_flag(name.unwrap_or(bare)).ok_or_else(|| {
+                name.map_or_else(unknown, |name| format!("Unknown option: -{name}"))
+            })?;
             let value = value
                 .or_else(|| args.next().map(String::as_str))
                 .ok_or_else(|| format!("Expected a value after parameter -{name}"))?;
-            check(name, kind, value)?;
-            if values.insert(name, value.to_owned()).is_some() {
+            check(name, kind, value.trim_matches('"'))?;
+            if values
+                .insert(name, value.trim_matches('"').to_owned())
+                .is_some()
+            {
                 return Err(format!("Can only specify option -{name} once."));
             }
         }
@@ -308,6 +315,25 @@ impl CheckedFlags {
     }
 }
 
+/// Each line of an `@file` is an argument.
+fn with_at_files(args: &[String]) -> Result<Vec<String>, String> {
+    let mut all = Vec::new();
+    for arg in args {
+        match arg.strip_prefix('@') {
+            None => all.push(arg.clone()),
+            Some(path) => {
+                let text = std::fs::read_to_string(path)
+                    .map_err(|error| format!("Could not read file {path}: {error}"))?;
+                let lines = text
+                    .lines()
+                    .filter(|line| !line.is_empty() && !line.starts_with('#'));
+                all.extend(lines.map(str::to_owned));
+            }
+        }
+    }
+    Ok(all)
+}
+
 fn find_flag(name: &str) -> Option<&'static (&'static str, FlagKind, &'static str)> {
     TABLE.iter().find(|row| row.0 == name)
 }
@@ -319,9 +345,12 @@ fn is_endpoint(text: &str) -> bool {
 
 fn check(name: &str, kind: FlagKind, value: &str) -> Result<(), String> {
     let expected = match kind {
+        File if !std::path::Path::new(value).is_file() => {
+            return Err(format!("File {value} for -{name} is not readable"));
+        }
         Int if value.parse::<i32>().is_err() => "an integer",
         Bool if !matches!(value, "true" | "false") => "a boolean",
-        Endpoints if !value.split(',').all(is_endpoint) => "an IP address and port",
+        Endpoints if !value.split_terminator(',').all(is_endpoint) => "an IP address and port",
         Time if split_amount(value).is_none() => "must be of the format 1ns, 2secs, etc.",
         Time if parse_time(value).is_none() => "one of [ns, us, ms, secs, mins, hrs, days]",
         Data => match split_amount(value) {
@@ -402,9 +431,14 @@ mod tests {
                 "-cluster_name=other",
                 "Can only specify option -cluster_name once.",
             ),
+            ("-gc_executor_path=/x", "Unknown option: -gc_executor_path"),
             (
-                "-gc_executor_path=/x",
-                "Was passed main parameter '-gc_executor_path=/x'",
+                "-firstlight_end_1",
+                "Was passed main parameter '-firstlight_end_1'",
+            ),
+            (
+                "-webhook_config=/no/such",
+                "File /no/such for -webhook_config is not readable",
             ),
             ("stray", "Was passed main parameter 'stray'"),
             ("-http_port=web", "to an integer"),

@@ -41,6 +41,8 @@ use crate::{
 
 /// The class whose arguments the flags are.
 pub const CLASS: &str = "org.apache.aurora.scheduler.app.SchedulerMain";
+/// An option that Java 17 no longer has.
+const REMOVED_OPTION: &str = "UseConcMarkSweepGC";
 const LEADER_THREAD: &str = "LeaderSelector-0";
 /// The time limit for leaving the election.
 const LEAVE_TIMEOUT: Duration = Duration::from_millis(900);
@@ -51,6 +53,12 @@ const FLUSH_DELAY: Duration = Duration::from_millis(150);
 
 /// Runs one scheduler; returns its exit code.
 pub fn run(home: &str, args: &[String]) -> Result<i32> {
+    if std::env::var("JAVA_OPTS").is_ok_and(|options| options.contains(REMOVED_OPTION)) {
+        log_raw(&format!(
+            "Unrecognized VM option '{REMOVED_OPTION}'\nError: Could not create the Java Virtual Machine."
+        ));
+        return Ok(1);
+    }
     let home = SchedulerHome::new(home);
     let cluster = ClusterPlan::for_home(&home)?;
     let is_old = RELEASE.get_or_init(|| cluster.1.release).is_old();
@@ -93,6 +101,14 @@ async fn run_until_exit(core: Rc<Core>, mut ends: mpsc::Receiver<ExitReason>) ->
         log_uncaught(&format!(
             "com.google.inject.ProvisionException: Unable to provision, see the following errors:\n\n\
              1) Error in custom provider, java.lang.IllegalArgumentException: {why}"
+        ));
+        return Ok(1);
+    }
+    if !core.home.libmesos().exists() {
+        let path = core.home.libmesos();
+        log_uncaught(&format!(
+            "java.lang.UnsatisfiedLinkError: Can't load library: {}",
+            path.display()
         ));
         return Ok(1);
     }

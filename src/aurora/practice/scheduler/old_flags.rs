@@ -11,14 +11,20 @@ fn table() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
 
 /// Returns the given flags. One without a value is a boolean.
 pub fn read(args: &[String]) -> Result<Vec<(&'static str, &str)>, String> {
-    let flags = args.iter().map(|arg| {
+    let (mut flags, mut unknown) = (Vec::new(), String::new());
+    for arg in args {
         let bare = arg.trim_start_matches('-');
         let (given, value) = bare.split_once('=').unwrap_or((bare, "true"));
-        let known = table().find(|(name, ..)| *name == given);
-        let (name, ..) = known.ok_or_else(|| format!("Unrecognized arguments: [{given}]"))?;
-        Ok((name, value))
-    });
-    flags.collect()
+        match table().find(|(name, ..)| *name == given) {
+            Some((name, ..)) => flags.push((name, value)),
+            None => unknown.extend(["\n\t", given]),
+        }
+    }
+    if unknown.is_empty() {
+        Ok(flags)
+    } else {
+        Err(format!("Unrecognized arguments:{unknown}"))
+    }
 }
 
 /// `name (class.name): value` for every flag.
