@@ -9,7 +9,7 @@
   danger: reads
   timeout: 300s
   do:
-    - impact: { backup: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}", plans: replayed }
+    - impact: { backup: "{{ inputs.backup.path }}", sha256: "{{ inputs.backup.sha256 }}", plans: replayed, starts: starts }
       register: doomed
   watch: { no_new_facts: { since: doomed }, when: { text: "{{ outputs.doomed.master_lists }}", is: ["no"] }, until: set-old-aside }
 

@@ -139,6 +139,7 @@
         staged: "{{ host.api_url }}"
         cluster: "{{ cluster.name }}"
         plans: replayed
+        starts: starts
       register: doomed
     # A log that was kept may have the backup's snapshot already. After the commit only a later one counts.
     - replica: {}

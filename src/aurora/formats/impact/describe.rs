@@ -146,14 +146,16 @@ impl RestoreImpact {
         }
     }
 
-    /// The same in minutes, with Aurora's default flags.
-    pub fn usual_kill_time(&self) -> &'static str {
-        match self.counts.sum(TaskFate::is_killed_early) {
-            early if !self.words().reconciles() || early > 0 && early == self.kills() => {
-                self.kill_time()
+    /// The same as a time, if the site's flags say after how many milliseconds the first implicit reconciliation comes.
+    pub fn kill_time_after(&self, delay_ms: Option<u64>) -> String {
+        let early = self.counts.sum(TaskFate::is_killed_early);
+        match delay_ms {
+            Some(0) => "right after the start".to_owned(),
+            Some(ms) if early == 0 => format!("{} after the start", text::words::duration(ms)),
+            Some(ms) if early < self.kills() => {
+                format!("within {} of the start", text::words::duration(ms))
             }
-            0 => "usually 31 minutes after the start",
-            _ => "usually within 31 minutes of the start",
+            _ => self.kill_time().to_owned(),
         }
     }
 

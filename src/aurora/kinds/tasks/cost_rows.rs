@@ -22,6 +22,7 @@ pub(super) fn cost_rows(
     setbacks: &[Setback],
     orphans: u64,
     owners: &[&str],
+    reconciles_after_ms: Option<u64>,
 ) -> CostRows {
     let jobs = gone.iter().map(|job| format!("the job {job}"));
     let changes = setbacks
@@ -45,7 +46,7 @@ pub(super) fn cost_rows(
     CostRows {
         restores: plan.state,
         guesses: plan.guesses,
-        kills: kills(impact),
+        kills: kills(impact, reconciles_after_ms),
         loses: parts([
             jobs.first_few(NAMED_MAX),
             changes.first_few(NAMED_MAX),
@@ -66,7 +67,7 @@ fn parts<const N: usize>(all: [String; N]) -> String {
     all.iter().filter(|part| !part.is_empty()).joined("; ")
 }
 
-fn kills(impact: &RestoreImpact) -> String {
+fn kills(impact: &RestoreImpact, reconciles_after_ms: Option<u64>) -> String {
     let later = impact.counts.get(TaskFate::PendingRuns);
     let total = KillCount::new(impact).total_with(later);
     let killed = jobs_with_kills(impact);
@@ -78,7 +79,7 @@ fn kills(impact: &RestoreImpact) -> String {
     format!(
         "{total} of {}, {}{when}",
         roles.iter().first_few(NAMED_MAX),
-        impact.usual_kill_time()
+        impact.kill_time_after(reconciles_after_ms)
     )
 }
 
@@ -104,7 +105,7 @@ mod tests {
     use aurora::impact::{BackupSide, LiveSide, assess};
 
     #[test]
-    fn kills_have_their_time_in_minutes() {
+    fn kills_have_the_time_of_the_sites_flags() {
         let mut impact = assess(
             &BackupSide::default(),
             &LiveSide::without_answers(String::new()),
@@ -115,11 +116,14 @@ mod tests {
             counts: serde_json::from_str(r#"{"killed": 1}"#).unwrap(),
             ..Default::default()
         });
-        let text = kills(&impact);
-        assert!(
-            text.ends_with("of search, usually 31 minutes after the start"),
-            "{text}"
-        );
+        for (delay_ms, time) in [
+            (Some(35 * 60_000), "35m after the start"),
+            (Some(0), "right after the start"),
+            (None, "at the first implicit reconciliation"),
+        ] {
+            let text = kills(&impact, delay_ms);
+            assert!(text.ends_with(&format!("of search, {time}")), "{text}");
+        }
     }
 
     #[test]
@@ -143,6 +147,7 @@ mod tests {
             ],
             2,
             &[],
+            None,
         );
         assert_eq!(rows.kills, "an unknown number of tasks");
         assert_eq!(rows.revives, "a/b/old");

@@ -13,6 +13,7 @@ use std::{
 
 use crate::outputs::{Completeness, Way};
 use crate::{
+    StartOutputs,
     backup_files::backup_cache::{self, Proof},
     frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
@@ -95,6 +96,8 @@ fields! {
         pub schedulers: Option<Text> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
+        /// The register of `can_start`, which knows the time until the kills.
+        pub starts: Option<String> = default,
         /// True if nothing will be restored. The messages then say that they are an exercise.
         pub exercise: bool = default,
     }
@@ -108,6 +111,7 @@ impl Spec for Impact {
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         [
             read_as::<PlansOutputs>(&self.plans),
+            read_as::<StartOutputs>(&self.starts),
             read_as::<FrameworksOutputs>(&self.frameworks),
         ]
         .concat()
@@ -257,6 +261,7 @@ impl Probe for Impact {
         let mut messages =
             OwnerMessages::new(&context.env.inventory.cluster, &impact, &amended, &setbacks);
         messages.is_exercise = self.exercise;
+        let starts: Option<StartOutputs> = context.optional_result(self.starts.as_ref());
         outputs.rows = Some(super::cost_rows::cost_rows(
             &impact,
             plan,
@@ -264,6 +269,7 @@ impl Probe for Impact {
             &setbacks,
             orphans,
             &messages.owners(),
+            starts.and_then(|starts| starts.reconciles_after_ms),
         ));
         (outputs.messages, outputs.to_act) = (messages.listed(), messages.to_act());
         outputs.to_act.extend(since.map(|since| {
