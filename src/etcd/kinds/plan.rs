@@ -408,7 +408,9 @@ impl Choice {
             .filter(|(one, _)| is_same(one))
             .min_by_key(|(one, _)| !is_named(one))
             .unzip();
-        let new_loss = || self.exceeded_by(judged?);
+        // Whoever has named an uncompared file has accepted the loss of every later change. Their names are no news.
+        let accepts_all = self.lost.is_none() && !self.is_best && !self.is_replay;
+        let new_loss = || self.exceeded_by(judged.filter(|_| !accepts_all)?);
         let (next, why) = match (same, now.iter().find(|one| one.is_best)) {
             _ if self.is_replay && !now.iter().any(|one| one.is_replay) => {
                 (None, "The log was not replayed".to_owned())
