@@ -287,11 +287,10 @@ fn snapshots_are_found_in_subdirectories_and_a_newer_unread_one_is_named() {
     fs::create_dir_all(&day).unwrap();
     fs::rename(snapshots.join("nightly.db"), day.join("snapshot.db")).unwrap();
     fs::write(snapshots.join("later.xz"), b"\xfd7zXZ\0 and more").unwrap();
-    let said = drill.restore_until("Rename the old data", RESTORE);
-    assert!(
-        said.contains("The NEWER file later.xz is compressed: unpack it"),
-        "{said}"
-    );
+    let (code, said) = drill.run_runbook("etcd-restore", RESTORE);
+    let way_on =
+        "source: 2026/12-20/snapshot.db  # The NEWER file later.xz is compressed: unpack it";
+    assert!(code == Some(4) && said.contains(way_on), "{said}");
     let (code, said) = drill.run_program(&["backup", "list", "--cluster", &drill.inventory()]);
     assert!(code == Some(0) && said.contains("snapshot.db"), "{said}");
 }

@@ -53,7 +53,13 @@ fn the_copies_of_another_choice_are_discarded() {
     drill.shell("cmp m3/snapshots/nightly.db m1/data.restore-*");
     drill.edit("answers.yaml", "nightly.db", "later.db");
     let file = drill.cluster().join("answers.yaml");
-    let (code, said) = drill.run_program(&["resume", "last", "--answers", file.to_str().unwrap()]);
+    let (code, said) = drill.run_program(&[
+        "resume",
+        "last",
+        "--verbose",
+        "--answers",
+        file.to_str().unwrap(),
+    ]);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(said.matches("later.db from m1").count(), 3, "{said}");
     drill.assert_keys(KEYS);

@@ -326,19 +326,23 @@ fn v2_keys_are_a_loss_and_the_way_by_hand_keeps_them() {
     );
 
     let mut answers = RESTORE.to_owned();
-    for line in ["v2_keys: lose them", "source: data of m1"] {
+    for (line, why) in [
+        ("v2_keys: lose them", "v2 API"),
+        ("source: data of m1", "It lacks all v2 keys"),
+    ] {
         let (code, said) = drill.run_runbook("etcd-restore", &answers);
         assert!(
-            code == Some(4) && said.contains(line) && drill.service("status", "m1"),
+            code == Some(4)
+                && said.contains(line)
+                && said.contains(why)
+                && drill.service("status", "m1"),
             "{said}"
         );
         answers = answers.replace("course: restore", &format!("course: restore, {line}"));
     }
     let (code, said) = drill.run_runbook("etcd-restore", &answers);
     assert!(
-        code == Some(0)
-            && said.contains("It lacks all v2 keys")
-            && said.contains("lost: ALL v2 KEYS"),
+        code == Some(0) && said.contains("lost: ALL v2 KEYS"),
         "{said}"
     );
 }
