@@ -281,7 +281,7 @@ impl ServiceTemplates {
     }
 
     /// True if only the inventory's command blocks a start. A manager with a file for that comes first.
-    pub(super) fn uses_own_hold(&self) -> bool {
+    pub fn uses_own_hold(&self) -> bool {
         let file = self
             .managed
             .as_ref()

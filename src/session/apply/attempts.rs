@@ -195,8 +195,12 @@ impl State {
         for path in attempt.kind.saved_paths(&report.outputs) {
             self.saved_paths.push((attempt.host.clone(), path));
         }
-        self.blocked_hosts
-            .extend(attempt.kind.blocks_start().then(|| attempt.host.clone()));
+        self.note_block(&attempt.host, &attempt.kind);
+        if attempt.kind.stopped_service().is_some()
+            && (self.step(&attempt.step)).is_some_and(|step| step.reopen_reason.is_some())
+        {
+            self.doubt_block(&attempt.host);
+        }
         // A later block does not clear this, because its result may be lost.
         if let Some(runbook::kind::Role::Blocks { .. }) = attempt.kind.role()
             && Enforcement::read(&report.outputs).enforced == Some(false)

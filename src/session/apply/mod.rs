@@ -154,7 +154,10 @@ impl State {
                 step.is_unattended = *unattended;
                 (step.confirmed, step.phrase_predates_resume) = (true, false);
             }
-            Event::StepStarted { step, hosts } => self.step_started(step, hosts, at)?,
+            Event::StepStarted { step, hosts } => {
+                self.step_started(step, hosts, at)?;
+                self.doubt_blocks_before(step);
+            }
             Event::AttemptStarted { .. } => self.attempt_started(event, at)?,
             Event::ActionNotNeeded { step, host, action } => {
                 self.row_mut(step, host)?.pass_action(*action);
@@ -363,8 +366,9 @@ impl State {
                 host,
                 kind,
                 watch,
+                renews,
             } => {
-                self.side_action_started(*attempt, host, kind)?;
+                self.side_action_started(*attempt, host, kind, *renews)?;
                 self.watch_stop_started(watch.as_ref(), host, kind);
             }
             Event::SideActionFinished {
@@ -418,6 +422,7 @@ impl State {
                 }
                 self.resumed_at = Some(at);
                 self.side_actions.clear();
+                self.doubt_all_blocks();
                 self.halts_after = None;
                 self.block_finished(
                     crate::BlockEnd::Unknown,

@@ -75,6 +75,7 @@ impl State {
                 .current_step()
                 .is_none_or(|step| step.reopen_reason.is_none());
         self.blocked_hosts.contains(host)
+            && !self.has_failed_block(host)
             && (is_secured
                 || is_undisturbed && last.is_some_and(|last| !last.is_start || self.keeps_block()))
     }

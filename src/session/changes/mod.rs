@@ -8,6 +8,7 @@ pub mod block_terminal;
 pub mod happened;
 pub mod irreversible;
 pub mod on_pause;
+pub(crate) mod own_blocks;
 pub mod service_changes;
 pub mod side_action;
 pub mod undo;

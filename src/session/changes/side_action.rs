@@ -1,4 +1,4 @@
-//! Actions beside the steps, one at a time on each host. One is the offer of a waiting step. The other stops a service
+//! Actions beside the steps, one at a time on each host: the offer of a waiting step, a start block, or the stop of a service
 //! that must not run: somebody has started it, its excluded host is back, a watch has failed, or the engineer leaves.
 //!
 //! The cleanup starts the services of included hosts, and the repairs of an excluded host end with its start. So this
@@ -24,8 +24,9 @@ pub struct SideAction {
     /// The current step at its start.
     pub step: Option<StepId>,
     pub kind: Kind,
-    /// True for the stop before leaving. No other side action comes right after a block.
+    /// True for the stop before leaving. No other side action comes right after a new block.
     follows_block: bool,
+    renews: bool,
     /// Its report, or why it has failed; `None` while it runs.
     pub result: Option<Result<String, String>>,
 }
@@ -41,10 +42,7 @@ impl State {
     /// The newest side action of the current step.
     pub fn current_side_action(&self) -> Option<&SideAction> {
         self.side_actions.iter().rfind(|action| {
-            action
-                .step
-                .as_ref()
-                .is_some_and(|step| self.is_current(step))
+            !action.renews && (action.step.as_ref()).is_some_and(|step| self.is_current(step))
         })
     }
 
@@ -95,6 +93,7 @@ impl State {
         attempt: AttemptId,
         host: &HostName,
         kind: &Kind,
+        renews: bool,
     ) -> Result<(), ApplyError> {
         if attempt.0 != self.next_attempt {
             return Err(ApplyError::Attempt(attempt));
@@ -104,11 +103,15 @@ impl State {
         if let Some(step) = step.as_ref().filter(|_| kind.stopped_service().is_some()) {
             self.count_answer(step, Some(Failure::ServiceRuns(host.clone())));
         }
-        self.absence_block_started(host, kind);
+        if renews {
+            self.renewal_started(host);
+        } else {
+            self.absence_block_started(host, kind);
+        }
         let follows_block = self
             .side_actions
             .iter()
-            .any(|action| &action.host == host && action.kind.blocks_start());
+            .any(|action| &action.host == host && action.kind.blocks_start() && !action.renews);
         self.side_actions.retain(|action| &action.host != host);
         self.side_actions.push(SideAction {
             attempt,
@@ -116,6 +119,7 @@ impl State {
             step,
             kind: kind.clone(),
             follows_block,
+            renews,
             result: None,
         });
         Ok(())
@@ -130,14 +134,20 @@ impl State {
                 .and_then(|step| self.session.runbook.step(step)?.offer.as_ref());
             self.has_taken_offer |=
                 succeeded && offer.is_some_and(|offer| offer.kind.name() == action.kind.name());
-            self.blocked_hosts
-                .extend((succeeded && action.kind.blocks_start()).then(|| host.clone()));
             if succeeded && action.follows_block {
                 self.stopped_at_leave.insert(host.clone());
             }
-            let seen = seen.to_owned();
-            action.result = Some(if succeeded { Ok(seen) } else { Err(seen) });
-            let kind = action.kind.clone();
+            let text = seen.to_owned();
+            action.result = Some(if succeeded { Ok(text) } else { Err(text) });
+            let (kind, follows_block) = (action.kind.clone(), action.follows_block);
+            if succeeded {
+                self.note_block(host, &kind);
+            } else if kind.blocks_start() {
+                self.block_failed(host, seen);
+            }
+            if succeeded && kind.stopped_service().is_some() && !follows_block {
+                self.doubt_block(host);
+            }
             self.note_stop_result(host, &kind, succeeded);
         }
     }
@@ -172,6 +182,20 @@ impl DecisionDraft<'_> {
         host: &HostName,
         kind: Kind,
     ) -> DecideResult {
+        self.record_side_action(watch, host, kind, false)
+    }
+
+    pub(crate) fn start_renewal(&mut self, host: &HostName, block: Kind) -> DecideResult {
+        self.record_side_action(None, host, block, true)
+    }
+
+    fn record_side_action(
+        &mut self,
+        watch: Option<StepId>,
+        host: &HostName,
+        kind: Kind,
+        renews: bool,
+    ) -> DecideResult {
         let step = self
             .state
             .current_step()
@@ -185,6 +209,7 @@ impl DecisionDraft<'_> {
             host: host.clone(),
             kind: kind.clone(),
             watch,
+            renews,
         })?;
         self.push_effect(Effect::Attempt(ActionRequest {
             attempt,
@@ -206,7 +231,10 @@ impl DecisionDraft<'_> {
             .side_actions
             .iter()
             .find(|stop| stop.attempt == id && stop.result.is_none());
-        let Some(SideAction { host, kind, .. }) = running.cloned() else {
+        let Some(SideAction {
+            host, kind, renews, ..
+        }) = running.cloned()
+        else {
             return Ok(());
         };
         let (succeeded, seen) = match outcome {
@@ -221,6 +249,9 @@ impl DecisionDraft<'_> {
             succeeded,
             seen: seen.clone(),
         })?;
+        if renews {
+            return Ok(());
+        }
         if kind.blocks_start() {
             return self.stop_after_block(&host);
         }

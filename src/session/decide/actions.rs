@@ -57,6 +57,9 @@ impl DecisionDraft<'_> {
         if !action.kind.is_read_only() && self.state.waits_for_returned_host(id) {
             return Ok(());
         }
+        if (ends_block || !action.kind.is_read_only()) && self.waits_for_block(model, host)? {
+            return Ok(());
+        }
         if let Some(block) = self
             .state
             .absence_block(host)

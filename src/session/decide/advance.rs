@@ -47,6 +47,7 @@ impl DecisionDraft<'_> {
             }
             return Ok(());
         }
+        self.renew_doubted_blocks()?;
         let Some(current) = self.state.current_step() else {
             return self.end_session();
         };

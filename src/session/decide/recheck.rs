@@ -57,7 +57,7 @@ impl DecisionDraft<'_> {
 
     /// Runs the actions of these hosts again, and rechecks earlier results, which may be the reason why they had no
     /// effect.
-    pub(super) fn restart_rows(&mut self, id: &StepId, hosts: Vec<HostName>) -> DecideResult {
+    pub(crate) fn restart_rows(&mut self, id: &StepId, hosts: Vec<HostName>) -> DecideResult {
         for host in hosts {
             self.emit(Event::RowRestarted {
                 step: id.clone(),

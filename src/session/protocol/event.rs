@@ -364,6 +364,9 @@ pub enum Event {
         /// The step whose watch has asked for it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         watch: Option<StepId>,
+        /// True if it sets a block of this session again.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        renews: bool,
     },
     /// That action has ended.
     SideActionFinished {

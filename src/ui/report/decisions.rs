@@ -43,8 +43,13 @@ pub fn gather(records: &[JournalRecord], last: &State) -> Vec<DecisionEntry> {
     let mut own_stops = std::collections::BTreeSet::new();
     let mut listed_stops = std::collections::BTreeSet::new();
     for JournalRecord { at, event, .. } in rest {
-        if let Event::SideActionStarted { host, watch, .. } = event
-            && (follows_own_note || watch.is_some())
+        if let Event::SideActionStarted {
+            host,
+            watch,
+            renews,
+            ..
+        } = event
+            && (follows_own_note || watch.is_some() || *renews)
         {
             own_stops.insert(host);
         }

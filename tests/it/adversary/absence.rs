@@ -36,6 +36,10 @@ pub fn session_with(service: &str) -> Sim<Healthy> {
 }
 
 pub fn at_the_commit(service: &str, tell: impl FnOnce(&mut Simulation, &str)) {
+    at_step(service, "commit", tell);
+}
+
+pub fn at_step(service: &str, step: &str, tell: impl FnOnce(&mut Simulation, &str)) {
     let start = session_with(service);
     let mut walk = Simulation::over(
         [Some(Damaged); 3],
@@ -45,7 +49,7 @@ pub fn at_the_commit(service: &str, tell: impl FnOnce(&mut Simulation, &str)) {
     );
     walk.steady = true;
     let text = answers(Scenario::CorruptLog);
-    walk.reach(&text, "commit");
+    walk.reach(&text, step);
     tell(&mut walk, &text);
 }
 

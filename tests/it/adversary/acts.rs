@@ -197,7 +197,9 @@ fn switch(cluster: &mut Cluster, at: usize, order: &ActionRequest, service: &Ser
             }
             cluster.start(at);
         }
+        Service::Hold { .. } if let Some(outcome) = machine.hold_outcome.take() => return outcome,
         Service::Hold { by, stays, .. } => {
+            machine.has_only_note = false;
             let session = session_of(by.as_ref());
             if machine
                 .start_blocked_by

@@ -76,6 +76,10 @@ pub struct Machine {
     pub aside: BTreeMap<String, Option<Log>>,
     /// The session that blocks the scheduler's start.
     pub start_blocked_by: Option<String>,
+    /// Someone has lifted that block, and left its note.
+    pub has_only_note: bool,
+    /// The next block does nothing, and ends like this.
+    pub hold_outcome: Option<Outcome>,
     /// True if the start was left blocked on purpose.
     pub stays_blocked: bool,
     /// The session whose firewall rules block users.
@@ -207,6 +211,8 @@ impl Cluster {
             log: log.map(|holds| Log::new(holds, ends(holds), 1)),
             aside: BTreeMap::new(),
             start_blocked_by: None,
+            has_only_note: false,
+            hold_outcome: None,
             cannot_start: None,
             stays_blocked: false,
             blocked: None,

@@ -28,6 +28,7 @@ mod off_the_path;
 mod operator;
 mod outcome;
 mod overview;
+mod own_blocks;
 mod plans;
 mod problems;
 mod puppet;
