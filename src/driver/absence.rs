@@ -2,6 +2,7 @@
 
 use engine::{EngineHandle, WriteAccess};
 use session::Command;
+use text::clean::line;
 
 /// A watch can start an action of its own just before the command arrives.
 const TRIES_MAX: usize = 3;
@@ -24,9 +25,12 @@ pub async fn secure(handle: &EngineHandle) {
 async fn print_results(handle: &EngineHandle) {
     wait_until_idle(handle).await;
     for action in &handle.snapshots.borrow().state.side_actions {
+        let (host, is_stop) = (&action.host, action.kind.stopped_service().is_some());
         match &action.result {
-            Some(Ok(_)) => tell!("  {}: stopped", action.host),
-            Some(Err(why)) => tell!("  {}: NOT STOPPED: {}", action.host, text::clean::line(why)),
+            Some(Ok(_)) if is_stop => tell!("  {host}: stopped"),
+            Some(Err(why)) if is_stop => tell!("  {host}: NOT STOPPED: {}", line(why)),
+            Some(Ok(seen)) => tell!("  {host}: stopped; {}", line(seen)),
+            Some(Err(why)) => tell!("  {host}: stopped, but it CAN STILL START: {}", line(why)),
             None => {}
         }
     }

@@ -22,6 +22,9 @@ use crate::{
 pub struct OnLeave {
     /// The id of a step with `service: { hold: … }`. That action blocks the start.
     pub block: StepId,
+    /// An action with an inverse that makes a start fail. It runs after the stop, on each host where nothing enforces the
+    /// block. The session's next change on that host undoes it first.
+    pub otherwise: Option<crate::kind::Kind>,
     /// What can happen while nobody watches.
     pub risk: Text,
 }

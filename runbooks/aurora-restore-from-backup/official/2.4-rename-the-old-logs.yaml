@@ -47,6 +47,7 @@
     until: commit
     on_leave:
       block: hold
+      otherwise: { empty_log: { bar: { path: "{{ host.log_dir }}", to: "{{ host.log_dir }}.empty-{{ session.id }}" } } }
       risk: >-
         The logs are empty. If Puppet or a colleague starts the schedulers with their usual flags, Aurora forgets every job,
         and all running tasks are orphaned.

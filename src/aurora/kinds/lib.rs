@@ -85,6 +85,7 @@ actions::kinds! {
     "log_fits" = LogFits in log::log_fits: "Check whether a scheduler can be started with this replica.",
     "other_restore" = OtherRestore in log::other_restore: "Find a restore that someone else has committed.",
     "initialize_log" = InitializeLog in log::initialize_log: "Create a new log for one replica.",
+    "empty_log" = EmptyLog in log::empty_log: "Make a start fail while the log is empty.",
     "impact" = Impact in tasks::impact: "Predict what a restore does to the running tasks.",
     "outcome" = Outcome in tasks::outcome: "Compare the prediction with the tasks that run now.",
     "lost_tasks" = LostTasks in tasks::lost_tasks: "Name the tasks that have ended since the session began.",

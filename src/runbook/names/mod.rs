@@ -422,6 +422,16 @@ impl<'a> NameChecker<'a, '_> {
             if let Some(until) = &watch.until {
                 self.later_step(position, &until.0, &path.key("until"));
             }
+            if let Some(kind) =
+                (watch.on_leave.as_ref()).and_then(|on_leave| on_leave.otherwise.as_ref())
+            {
+                let path = path.key("on_leave").key("otherwise");
+                self.check_kind(kind, &path, scope);
+                if kind.inverse().is_none() {
+                    self.checker
+                        .error(&path, "this must be an action that has an inverse");
+                }
+            }
             let risk = watch.on_leave.as_ref().map(|on_leave| &on_leave.risk);
             self.check_texts(risk, &path.key("on_leave").key("risk"), scope);
         }

@@ -114,6 +114,7 @@ impl State {
             unenforced_blocks: Vec::new(),
             warnings: std::collections::BTreeMap::new(),
             watch_reminders: std::collections::BTreeSet::new(),
+            barred_hosts: BTreeSet::new(),
             own_blocks: std::collections::BTreeMap::new(),
             blocked_hosts: std::collections::BTreeSet::new(),
             step_times: crate::progress::step_times::StepTimes::default(),

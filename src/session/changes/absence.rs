@@ -6,12 +6,13 @@ use crate::{
 };
 use runbook::{
     kind::{Kind, Role, catalog},
-    model::{HostName, Target},
+    model::{Danger, HostName, Step, StepId, Target},
     overview::OnLeave,
 };
 
 /// An open watch with `on_leave`.
 struct Guarded<'a> {
+    step: &'a StepId,
     on_leave: &'a OnLeave,
     service: &'a str,
     hosts: Vec<HostName>,
@@ -24,6 +25,7 @@ impl State {
                 return None;
             };
             Some(Guarded {
+                step: &model.id,
                 on_leave: watch.on_leave.as_ref()?,
                 service: watch.stops.as_deref()?,
                 hosts: self.hosts_for(model, group),
@@ -48,11 +50,11 @@ impl State {
     }
 
     /// True if the block of this step keeps the service manager from restarting a service that has crashed.
-    pub fn prevents_restart(&self, step: &runbook::model::StepId) -> bool {
+    pub fn prevents_restart(&self, step: &StepId) -> bool {
         let mut kinds = self
             .runbook_step(step)
             .into_iter()
-            .flat_map(runbook::model::Step::action_kinds);
+            .flat_map(Step::action_kinds);
         kinds.any(|kind| kind.facts().keeps_block)
             && self.keeps_block()
             && self.watch_stop_notice().is_none()
@@ -62,8 +64,9 @@ impl State {
     fn is_safely_blocked(&self, host: &HostName) -> bool {
         let is_secured = self.side_actions.iter().any(|action| {
             &action.host == host
-                && action.kind.stopped_service().is_some()
-                && matches!(action.result, Some(Ok(_)))
+                && (self.is_bar(&action.kind)
+                    || action.kind.stopped_service().is_some()
+                        && matches!(action.result, Some(Ok(_))))
         });
         let last = self
             .service_changes
@@ -80,18 +83,32 @@ impl State {
                 || is_undisturbed && last.is_some_and(|last| !last.is_start || self.keeps_block()))
     }
 
+    /// True if a start fails on this host, because of its block or of `otherwise`.
+    fn prevents_start(&self, host: &HostName, service: &str) -> bool {
+        let is_barred = self.barred_hosts.contains(host)
+            && self.absence_bar(host).is_some_and(|bar| !bar.undo_started);
+        is_barred || self.inventory().blocks_every_start(service) && self.is_safely_blocked(host)
+    }
+
     /// Says what [`Command::Secure`](crate::Command::Secure) does, if it is recommended before leaving.
     pub fn securing(&self) -> Option<String> {
-        let Guarded { service, hosts, .. } = self.guarded()?;
+        let Guarded {
+            service,
+            hosts,
+            on_leave,
+            ..
+        } = self.guarded()?;
+        let can_bar = on_leave.otherwise.is_some();
         let block = if self.inventory().blocks_every_start(service) {
             "block its start"
+        } else if can_bar {
+            "make its start fail"
         } else {
             "mark it as blocked (others CAN STILL START it)"
         };
-        hosts
-            .iter()
-            .any(|host| !self.is_safely_blocked(host))
-            .then(|| format!("stop every {service}, and {block}"))
+        let is_secured =
+            |host| self.prevents_start(host, service) || !can_bar && self.is_safely_blocked(host);
+        (!hosts.iter().all(is_secured)).then(|| format!("stop every {service}, and {block}"))
     }
 
     /// Says whether a cluster that this session keeps down stays so if the engineer leaves now.
@@ -103,9 +120,7 @@ impl State {
             .iter()
             .find(|change| change.service == service)?;
         let mut open = self.included_hosts(self.service_group(&first.host, service)?);
-        open.retain(|host| {
-            !(self.inventory().blocks_every_start(service) && self.is_safely_blocked(host))
-        });
+        open.retain(|host| !self.prevents_start(host, service));
         let was_blocked =
             self.keeps_block() && open.iter().all(|host| self.blocked_hosts.contains(host));
         let open = open
@@ -167,9 +182,51 @@ impl State {
         }
     }
 
-    pub(crate) fn absence_block(&self, host: &HostName) -> Option<&UndoEntry> {
-        self.open_changes()
-            .find(|entry| entry.ends_at_start && &entry.host == host)
+    /// The same for the action of `otherwise`.
+    pub(crate) fn absence_bar_started(&mut self, host: &HostName, kind: &Kind) {
+        if self.is_bar(kind)
+            && let Some(step) = self.guarded().map(|guarded| guarded.step.clone())
+            && let Some(entry) = (kind.inverse()).and_then(|undo| self.push_undo(&step, host, undo))
+        {
+            (entry.ends_at_start, entry.is_temporary) = (true, true);
+        }
+    }
+
+    pub(crate) fn is_bar(&self, kind: &Kind) -> bool {
+        let bar = (self.guarded()).and_then(|guarded| guarded.on_leave.otherwise.as_ref());
+        bar.is_some_and(|bar| bar.name() == kind.name()) && kind.stopped_service().is_none()
+    }
+
+    fn absence_change(&self, host: &HostName, is_block: bool) -> Option<&UndoEntry> {
+        self.open_changes().find(|entry| {
+            entry.ends_at_start
+                && &entry.host == host
+                && matches!(entry.kind.role(), Some(Role::Blocks { .. })) == is_block
+        })
+    }
+
+    fn absence_block(&self, host: &HostName) -> Option<&UndoEntry> {
+        self.absence_change(host, true)
+    }
+
+    fn absence_bar(&self, host: &HostName) -> Option<&UndoEntry> {
+        self.absence_change(host, false)
+    }
+
+    /// What was changed before leaving, and is in the way of this step. A stop needs no undo before it, and a
+    /// step without a way back must not count as begun because of one.
+    pub(crate) fn absence_change_before(
+        &self,
+        model: &Step,
+        host: &HostName,
+    ) -> Option<&UndoEntry> {
+        let needs_data = |kind: &Kind| {
+            kind.stopped_service().is_none() && !kind.blocks_start() && !kind.is_undo()
+        };
+        let is_affected = model.starts_service()
+            || model.danger == Danger::Changes && model.changes().any(needs_data);
+        let bar = self.absence_bar(host).filter(|_| is_affected);
+        bar.or_else(|| self.absence_block(host).filter(|_| model.starts_service()))
     }
 }
 
@@ -208,6 +265,21 @@ impl DecisionDraft<'_> {
         match self.state.guarded() {
             Some(Guarded { service, .. }) => {
                 self.start_side_action(host, (catalog().built_in.stop_service)(service.into()))
+            }
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn bar_after_stop(&mut self, host: &HostName) -> DecideResult {
+        let Some(guarded) = self.state.guarded() else {
+            return Ok(());
+        };
+        let bar = (guarded.on_leave.otherwise.as_ref())
+            .filter(|_| !self.state.prevents_start(host, guarded.service));
+        match bar {
+            Some(bar) => {
+                let kind = self.render_kind(guarded.step, host, bar)?;
+                self.start_side_action(host, kind)
             }
             None => Ok(()),
         }

@@ -107,6 +107,7 @@ impl State {
             self.renewal_started(host);
         } else {
             self.absence_block_started(host, kind);
+            self.absence_bar_started(host, kind);
         }
         let follows_block = self
             .side_actions
@@ -144,6 +145,10 @@ impl State {
                 self.note_block(host, &kind);
             } else if kind.blocks_start() {
                 self.block_failed(host, seen);
+            }
+            if self.is_bar(&kind) {
+                self.barred_hosts.remove(host);
+                self.barred_hosts.extend(succeeded.then(|| host.clone()));
             }
             if succeeded && kind.stopped_service().is_some() && !follows_block {
                 self.doubt_block(host);
@@ -232,7 +237,11 @@ impl DecisionDraft<'_> {
             .iter()
             .find(|stop| stop.attempt == id && stop.result.is_none());
         let Some(SideAction {
-            host, kind, renews, ..
+            host,
+            kind,
+            renews,
+            follows_block,
+            ..
         }) = running.cloned()
         else {
             return Ok(());
@@ -269,6 +278,9 @@ impl DecisionDraft<'_> {
         let Some(service) = kind.stopped_service().filter(|_| succeeded) else {
             return Ok(());
         };
+        if follows_block {
+            self.bar_after_stop(&host)?;
+        }
         self.recheck_after_watch(&host)?;
         if self.state.exclusion(&host).is_some() {
             // The stop has waited for the end of the process, and a service manager does not restart what it stopped.

@@ -130,6 +130,8 @@ pub struct State {
     pub unenforced_blocks: Vec<(HostName, StepId)>,
     /// Hosts on which this session has blocked a start, and has not begun to unblock it.
     pub(super) blocked_hosts: BTreeSet<HostName>,
+    /// Where the `otherwise` of a watch has worked.
+    pub(crate) barred_hosts: BTreeSet<HostName>,
     pub(crate) own_blocks: BTreeMap<HostName, crate::changes::own_blocks::OwnBlock>,
     /// What the watches with `then: warn` have found last.
     pub(super) warnings: BTreeMap<StepId, String>,

@@ -5,6 +5,7 @@ pub mod backup_cli;
 mod can_start;
 pub mod client;
 pub mod direct;
+mod empty_log;
 pub mod flags;
 mod frameworks;
 mod guesses;

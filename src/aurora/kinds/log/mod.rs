@@ -1,6 +1,7 @@
 //! The replicated log: reads and judges its replicas, and creates new ones.
 
 pub(crate) mod earlier_outputs;
+pub(crate) mod empty_log;
 pub(crate) mod fetched_logs;
 pub(crate) mod initialize_log;
 pub(crate) mod log_begin;
