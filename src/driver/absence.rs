@@ -11,7 +11,7 @@ pub async fn secure(handle: &EngineHandle) {
     let Some(what) = handle.snapshots.borrow().state.securing() else {
         return;
     };
-    tell!("Before you leave, Firstlight will {what} …");
+    tell!("Before it ends, Firstlight will {what} …");
     drop(handle.send(Command::Pause).await);
     for _ in 0..TRIES_MAX {
         wait_until_idle(handle).await;

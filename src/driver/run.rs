@@ -611,6 +611,13 @@ impl RunningSession {
         Exit::Left
     }
 
+    /// Leaves when nobody can be asked, and does first what the wizard would recommend. A signal cuts that short.
+    pub async fn secure_and_leave(&self, why: &str) -> Exit {
+        let securing = Box::pin(crate::absence::secure(&self.handle));
+        drop(self.until_signal(securing).await);
+        self.leave(why).await
+    }
+
     /// Waits for `frontend`, and makes the forecast meanwhile. If a signal comes first, lets the running actions finish, and returns the reason to leave.
     pub async fn until_signal<T>(&self, frontend: impl Future<Output = T>) -> Result<T, String> {
         let signal = tokio::select! {

@@ -38,7 +38,7 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
     let end = match running.until_signal(&mut end).await {
         Ok(end) => end,
         Err(why) => {
-            running.leave(&why).await;
+            running.secure_and_leave(&why).await;
             remote.quit();
             end.await
         }
@@ -51,7 +51,7 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
     Ok(match end.context("drawing on the terminal")? {
         TuiExit::TerminalLost => {
             running.finish_actions().await;
-            Some(running.leave("the terminal is gone").await)
+            Some(running.secure_and_leave("the terminal is gone").await)
         }
         _ if state.is_over() => {
             print_closing_lines(&state);
@@ -66,14 +66,7 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
                 .exec();
             return Err(error).context(format!("taking over; run `firstlight resume {id}`"));
         }
-        TuiExit::SecureAndLeave => {
-            drop(
-                running
-                    .until_signal(crate::absence::secure(&running.handle))
-                    .await,
-            );
-            Some(running.leave("the engineer left").await)
-        }
+        TuiExit::SecureAndLeave => Some(running.secure_and_leave("the engineer left").await),
         TuiExit::Over | TuiExit::Left => {
             print_closing_lines(&state);
             Some(Exit::Left)

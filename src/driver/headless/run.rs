@@ -74,6 +74,9 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
         never = following => never,
     };
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
+    if !running.state().is_over() {
+        running.secure_and_leave(&why).await;
+    }
     let state = running.state();
     // The story's last page has said the rest.
     if format == EventFormat::Story && state.is_over() {
@@ -88,7 +91,6 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
         print_notices(repairs_on_return(&state));
     }
     if !state.is_over() {
-        running.leave(&why).await;
         tell!(
             "firstlight: the session is not finished{}. Continue it with `firstlight resume {}`, without a terminal add `--answers FILE`",
             prefixed(": ", remaining_changes(&state)),

@@ -100,7 +100,7 @@ pub async fn run(running: &RunningSession) -> anyhow::Result<Exit> {
     );
     let exit = match running.until_signal(dialogue).await {
         Ok(exit) => exit,
-        Err(why) => running.leave(&why).await,
+        Err(why) => running.secure_and_leave(&why).await,
     };
     watching.inspect(JoinHandle::abort);
     set_echo(true);

@@ -61,6 +61,11 @@ impl Simulation<'_> {
         self.sim.state.describe_absence().unwrap_or_default()
     }
 
+    fn barred_logs(&self) -> usize {
+        let machines = self.sim.world.machines.iter();
+        machines.filter(|one| one.barred.is_some()).count()
+    }
+
     fn blocked_schedulers(&self) -> usize {
         let machines = self.sim.world.machines.iter();
         machines
@@ -92,22 +97,43 @@ fn both_front_ends_recommend_stopping_the_schedulers_first() {
 }
 
 #[test]
-fn only_a_block_that_holds_is_a_promise() {
-    for (service, holds) in [
-        (SYSTEMD, true),
-        (OWN_HOLD, true),
-        ("manager: runit, unit: /etc/service/aurora", false),
-        (COMMANDS, false),
+fn no_start_orphans_the_tasks_after_leaving_whatever_the_service_manager_is() {
+    let runit = "manager: runit, unit: /etc/service/aurora";
+    for (service, is_barred) in [
+        (SYSTEMD, false),
+        (OWN_HOLD, false),
+        (runit, true),
+        (COMMANDS, true),
     ] {
-        at_the_commit(service, |walk, _| {
-            let said = walk.secure();
-            assert_eq!(
-                (said.contains("stays down"), said.contains("NOT SAFE")),
-                (holds, !holds),
-                "{service}: {said}"
-            );
-        });
+        for aborts in [false, true] {
+            at_the_commit(service, |walk, text| {
+                let said = walk.secure();
+                assert!(said.contains("stays down"), "{service}: {said}");
+                assert_eq!(walk.sim.state.securing(), None);
+                assert_eq!(
+                    walk.barred_logs(),
+                    if is_barred { 3 } else { 0 },
+                    "{service}"
+                );
+                walk.kill_and_resume();
+                if aborts {
+                    walk.abandon();
+                    walk.reach(text, "logs-at-rest");
+                    let logs = walk.sim.world.logs();
+                    assert!(logs.iter().all(|log| log.unwrap().holds == Damaged));
+                } else {
+                    walk.end_with(text, Exit::Done);
+                    walk.assert_serves(1, TASKS_IN_BACKUP);
+                }
+                assert_eq!(walk.barred_logs(), 0);
+                assert_eq!(walk.sim.state.open_change_count(), 0);
+            });
+        }
     }
+}
+
+#[test]
+fn a_host_that_does_not_answer_is_not_called_safe() {
     at_the_commit(OWN_HOLD, |walk, _| {
         power_off(&mut walk.sim.world, 1);
         assert!(walk.secure().contains("nothing prevents a start on s2."));

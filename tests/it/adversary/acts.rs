@@ -10,7 +10,7 @@ use super::{
 };
 use crate::typed::{Typed, typed};
 use actions::kinds::{Files, Firewall, Service};
-use aurora_kinds::{Aurora, Flags as FlagsKind, Isolation};
+use aurora_kinds::{Aurora, EmptyLog, Flags as FlagsKind, Isolation};
 use session::{ActionRequest, Outcome, Report};
 
 /// Suffix for the log that an undo replaced.
@@ -89,6 +89,19 @@ pub fn act(cluster: &mut Cluster, at: usize, order: &ActionRequest) -> Outcome {
                 ..Log::new(ModelContent::Blank, end, version)
             });
             done("initialized")
+        }
+        Typed::EmptyLog(EmptyLog::Bar { .. }) => {
+            let machine = &mut cluster.machines[at];
+            if machine.log.is_some_and(|log| log.is_good()) {
+                return Outcome::refused("the log is not empty");
+            }
+            machine.barred = machine.log.take().or(machine.barred);
+            done("a start fails")
+        }
+        Typed::EmptyLog(EmptyLog::Unbar { .. }) => {
+            let machine = &mut cluster.machines[at];
+            machine.log = machine.barred.take().or(machine.log);
+            done("the empty log is back")
         }
         Typed::Firewall(Firewall::Block { session, .. }) => {
             cluster.machines[at].blocked = Some(session.as_str().to_owned());

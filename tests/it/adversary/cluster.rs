@@ -78,6 +78,8 @@ pub struct Machine {
     pub start_blocked_by: Option<String>,
     /// Someone has lifted that block, and left its note.
     pub has_only_note: bool,
+    /// A plain file is in the place of its log, which is kept here.
+    pub barred: Option<Log>,
     /// The next block does nothing, and ends like this.
     pub hold_outcome: Option<Outcome>,
     /// True if the start was left blocked on purpose.
@@ -212,6 +214,7 @@ impl Cluster {
             aside: BTreeMap::new(),
             start_blocked_by: None,
             has_only_note: false,
+            barred: None,
             hold_outcome: None,
             cannot_start: None,
             stays_blocked: false,
@@ -421,7 +424,7 @@ impl Cluster {
     pub fn start(&mut self, at: usize) {
         let now = self.now;
         let machine = &mut self.machines[at];
-        if machine.on && machine.process.is_none() {
+        if machine.on && machine.process.is_none() && machine.barred.is_none() {
             machine.process = Some(Process {
                 flags: machine.flags_at_start(),
                 since: now,

@@ -12,6 +12,7 @@ mod deadlock;
 mod direct;
 pub mod discover;
 mod doctor_tasks;
+mod empty_logs;
 mod inventory;
 mod kills;
 mod large_sites;

@@ -210,6 +210,15 @@ impl Rig {
         .started()
     }
 
+    /// With a running cluster whose supervisor cannot block a start.
+    pub fn without_blocks(scenario: Scenario) -> Self {
+        let options = Options {
+            blocks_starts: false,
+            ..quiet_options()
+        };
+        Self::create_from(options, scenario, 3, false).started()
+    }
+
     /// With a running cluster of Aurora 0.8.
     pub fn old(scenario: Scenario, zookeeper: bool) -> Self {
         let options = Options {
