@@ -198,6 +198,8 @@
   settles: [move-aside, copy-backup, stage]
   outcome: restored from {{ inputs.backup.name }}
   guard:
+    - process: { seen_everywhere: schedulers }
+      say: every host answers
     - leader: { prepared: true, is: "{{ host.name }}" }
       say: it still leads, isolated from Mesos
     - aurora: { ready: {} }

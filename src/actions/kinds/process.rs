@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 
 use super::service::{
     managers::main_pid,
@@ -40,6 +40,9 @@ fields! {
             /// The group.
             group: String,
         },
+        /// The processes of every host of this group can be listed, whatever runs there. As a guard, it asks about a dead
+        /// host before a change on another one.
+        SeenEverywhere(String),
     }
 }
 
@@ -49,7 +52,7 @@ impl Spec for Process {
             Self::Present(service) | Self::Running { service, .. } => {
                 Some(Role::ExpectsRunning(service))
             }
-            Self::Absent(_) => None,
+            Self::Absent(_) | Self::SeenEverywhere(_) => None,
             Self::AbsentEverywhere { .. } => Some(Role::ExpectsAllStopped),
         }
     }
@@ -63,6 +66,7 @@ impl Spec for Process {
             Self::AbsentEverywhere { service, group } => {
                 format!("no process of {service} runs on any host of {group}")
             }
+            Self::SeenEverywhere(group) => format!("every host of {group} answers"),
         }
     }
 
@@ -81,6 +85,7 @@ impl Spec for Process {
                 );
                 visit(&["absent_everywhere", "group"], Reference::Group(group));
             }
+            Self::SeenEverywhere(group) => visit(&[], Reference::Group(group)),
         }
     }
 }
@@ -115,6 +120,18 @@ impl Probe for Process {
             }
             Process::AbsentEverywhere { service, group } => {
                 check_absent_everywhere(context, service, group).await
+            }
+            Process::SeenEverywhere(group) => {
+                for batch in context.hosts_of(group).chunks(PARALLEL_HOSTS_MAX) {
+                    let lists = batch.iter().map(async |name| {
+                        let listed = context.env.host(name)?.processes().await;
+                        listed.map_err(|error| format!("{name}: {error}"))
+                    });
+                    try_join_all(lists).await?;
+                }
+                Ok(Report::passes(
+                    self.describe() + &context.excluded_hosts_note(),
+                ))
             }
         }
     }

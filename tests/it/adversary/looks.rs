@@ -183,6 +183,9 @@ Typed::LogBegin(begin) => log_begin(begin, known),
         Typed::StartLog(_) => holds(json!({ "warning": "" })),
         Typed::LostTasks(_) => holds(json!({})),
         Typed::Sweep(_) => holds(json!({ "at_ms": BACKUP_MS })),
+        Typed::Process(Process::SeenEverywhere(_)) => included(known)
+            .find(|at| !(cluster.machines[*at].on && cluster.machines[*at].answers))
+            .map_or_else(|| Report::passes("they answer"), |at| silence(HOSTS[at])),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
         Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::LogsUnchanged(_) | Typed::FirstStart(_) | Typed::RecoveryMemory(_) => super::direct::check(cluster, kind, at, known),
 Typed::Files(Files::Exists { .. }) if at.is_none() => {

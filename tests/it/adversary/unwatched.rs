@@ -49,6 +49,21 @@ fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
 }
 
 #[test]
+fn a_host_that_dies_while_the_commit_waits_gets_its_page_before_the_commit() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        let dead = (walk.sim.world.leader.unwrap() + 1) % 3;
+        power_off(&mut walk.sim.world, dead);
+        let has_problem = |walk: &Simulation| walk.sim.state.problem(walk.sim.now).is_some();
+        assert_eq!(walk.follow_file(&text, &has_problem), None);
+        let mut wizard = ui::ScriptedWizard::default();
+        let page = walk.wait_for(&mut wizard, &format!("Continue without s{}", dead + 1));
+        assert!(!walk.sim.world.was_committed, "{page}");
+    });
+}
+
+#[test]
 fn a_person_has_to_tick_the_orphans_of_a_commit_but_an_answers_file_does_not() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
