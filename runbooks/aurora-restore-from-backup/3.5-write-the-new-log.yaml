@@ -173,6 +173,7 @@
     - new_log: { install: {} }
   gates:
     - new_log: { installed: {} }
+      register: in_place
       say: the new log is in place
 
 - id: copies

@@ -606,11 +606,13 @@ impl State {
         all.filter(|hosts| !hosts.is_empty()).collect()
     }
 
+    pub(crate) fn has_copied_data(&self) -> bool {
+        (self.data_locations()).any(|found| !found.copied_to.is_empty())
+    }
+
     fn has_only_copy(&self, host: &HostName) -> bool {
         self.passed_point_of_no_return().is_none()
-            && self
-                .data_locations()
-                .all(|found| found.copied_to.is_empty())
+            && !self.has_copied_data()
             && self.needed_hosts().iter().any(|hosts| {
                 hosts
                     .iter()

@@ -40,10 +40,17 @@ fields! {
         Remove(LogPlace),
         /// Check: each file of the copy has its SHA-256.
         Staged(LogPlace),
-        /// Check: the new log is in place. The log of a backup may also have what a leader has written since.
+        /// Check: the new log is in place. The log of a backup may also have what a leader has written since. The output
+        /// `copied_to` names this host.
         Installed(LogPlace),
         /// Check: as `installed`, on every host of the group.
         InstalledEverywhere(LogPlace),
+    }
+}
+
+outputs! {
+    struct Installed {
+        copied_to: Vec<HostName>,
     }
 }
 
@@ -84,7 +91,10 @@ impl Spec for NewLog {
     }
 
     fn outputs(&self) -> OutputType {
-        OutputType::NONE
+        match self {
+            Self::Installed(_) => OutputType::of::<Installed>(),
+            _ => OutputType::NONE,
+        }
     }
 
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
@@ -143,10 +153,12 @@ impl ActionImpl for NewLog {
                     ),
                 )
             }
-            Self::Installed(_) => installed(vec![(
-                context.host_name.clone(),
-                site.in_place(context, site.path).await?,
-            )]),
+            Self::Installed(_) => {
+                let host = context.host_name.clone();
+                let found = site.in_place(context, site.path).await?;
+                let copied_to = vec![host.clone()];
+                installed(vec![(host, found)]).with_outputs(Installed { copied_to }.into())
+            }
             Self::InstalledEverywhere(_) => installed(site.everywhere(context).await?),
             _ => return not_a_check(),
         })
