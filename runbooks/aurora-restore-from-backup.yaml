@@ -345,6 +345,7 @@ defaults:
   recovery_plans: { master: "{{ cluster.master_url }}", path_var: log_dir, frameworks: frameworks, deleted: true }
   replica: { path: "{{ host.log_dir }}" }
   scheduler_dirs: { log: "{{ host.log_dir }}", backups: "{{ host.backup_dir }}", user: "{{ cluster.scheduler_user }}" }
+  scheduler_runs: { service: scheduler, url: "{{ host.api_url }}", master: "{{ cluster.mesos_master_address }}" }
   service: { service: scheduler, beside: "{{ host.log_dir }}" }
   serving_leader: { among: schedulers, url_var: api_url }
   start_log: { log: "{{ host.log_file }}", service: scheduler, quorum: "{{ cluster.quorum }}" }

@@ -11,7 +11,9 @@
     Aurora KILLS all others. After a restore, these are the tasks that are not in the backup. A
     scheduler that finds no master gives up after a while, but its process stays, with a closed port; so a master
     must lead first. The log must also be the one that was checked.
-  expect: One leader registers with its framework id. Aurora kills unknown tasks later; its flags say when.
+  expect: >-
+    One leader registers with its framework id. Aurora kills unknown tasks later; its flags say when. A scheduler that
+    already serves stays as it is. One that runs without serving is restarted.
   by_hand: "{{ service.scheduler.start }}"
   on: schedulers
   when: { any: [{ all: [quorum_has_state, { say: at most one log conflicts with it, not: logs_conflict }] }, starts_anyway] }
@@ -50,11 +52,24 @@
         brought_back: final
       say: the logs have the state that was checked
   do:
-    # If this step runs again, a scheduler that gave up still has its process, and a start would do nothing.
+    - scheduler_runs:
+        log:
+          service: scheduler
+          among: schedulers
+          path_var: log_dir
+          quorum: "{{ cluster.quorum }}"
+          judged: last
+          running: before
+          brought_back: final
+          frameworks: frameworks
+      register: found_running
+    # A scheduler that gave up still has its process, and a start would do nothing.
     - service: { stop_unwatched: scheduler }
+      when: { say: it runs without serving, text: "{{ outputs.found_running.state }}", is: [needs_stop] }
     - { first_start: {}, when: starts_direct_log, register: before_start }
     - { start_log: { mark: {} }, register: normal_start }
     - service: { start: scheduler }
+      when: { say: it does not serve yet, not: { text: "{{ outputs.found_running.state }}", is: [serves] } }
   gates:
     - flags: { running: { log: "{{ host.log_file }}", has: { mesos_master_address: "{{ cluster.mesos_master_address }}" } } }
       say: it was started with the real master address

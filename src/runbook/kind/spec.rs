@@ -159,6 +159,11 @@ pub trait Spec: Fields + ErasedSpec {
         None
     }
 
+    /// The service that these outputs show to run as it should. The session then counts it as started.
+    fn found_running(&self, _outputs: &Value) -> Option<&Text> {
+        None
+    }
+
     /// Returns the role of its outputs in the report.
     fn report_role(&self) -> Option<ReportRole> {
         None

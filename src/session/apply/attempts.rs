@@ -217,6 +217,7 @@ impl State {
         self.note_stop_result(&attempt.host, &attempt.kind, true);
         let service_change = ServiceChange::from_action(
             &attempt.kind,
+            &report.outputs,
             &attempt.step,
             &attempt.host,
             attempt.started_at,
@@ -225,7 +226,8 @@ impl State {
         if attempt.kind.starts_service() {
             self.stopped_at_leave.remove(&attempt.host);
         }
-        let changed_nothing = attempt.kind.changed_nothing(&report.outputs);
+        let changed_nothing =
+            attempt.kind.changed_nothing(&report.outputs) || attempt.kind.is_read_only();
         Arc::make_mut(&mut self.service_changes).extend(service_change.map(|service_change| {
             ServiceChange {
                 changed_nothing,
@@ -382,9 +384,9 @@ impl State {
             .filter_map(|(index, action)| action.register.is_some().then_some(index))
             .collect();
         reads.reverse();
-        let service_changes = actions
-            .iter()
-            .filter_map(|action| ServiceChange::from_action(&action.kind, step, host, at, at));
+        let service_changes = actions.iter().filter_map(|action| {
+            ServiceChange::from_action(&action.kind, &serde_json::Value::Null, step, host, at, at)
+        });
         let service_changes: Vec<ServiceChange> = service_changes.collect();
         Arc::make_mut(&mut self.service_changes).extend(service_changes);
         let undone = (self.complete_changes(step, host))

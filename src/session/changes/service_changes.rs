@@ -30,15 +30,16 @@ impl ServiceChange {
     /// Returns the service that a completed action has started or stopped.
     pub(crate) fn from_action(
         kind: &Kind,
+        outputs: &serde_json::Value,
         step: &StepId,
         host: &HostName,
         started_at: Stamp,
         finished_at: Stamp,
     ) -> Option<Self> {
-        let (service, is_start) = match kind.role()? {
-            Role::Starts(service) => (service, true),
-            Role::Stops(service) => (service, false),
-            _ => return None,
+        let (service, is_start) = match kind.role() {
+            Some(Role::Starts(service)) => (service, true),
+            Some(Role::Stops(service)) => (service, false),
+            _ => (kind.found_running(outputs)?, true),
         };
         Some(Self {
             step: step.clone(),

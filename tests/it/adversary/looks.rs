@@ -451,7 +451,13 @@ fn replica(machine: &Machine, wanted: &Replica, had_snapshot: bool) -> Report {
 
 /// Checks whether a scheduler may start on a log: the log is still as it was judged, or agrees with
 /// the others.
-fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs) -> Report {
+fn log_fits(
+    cluster: &Cluster,
+    fits: &LogFits,
+    at: usize,
+    known: &EarlierOutputs,
+    may_run: bool,
+) -> Report {
     let machine = &cluster.machines[at];
     let left_out = known
         .excluded_hosts
@@ -469,7 +475,7 @@ fn log_fits(cluster: &Cluster, fits: &LogFits, at: usize, known: &EarlierOutputs
             },
         );
     }
-    if machine.process.is_some() {
+    if machine.process.is_some() && !may_run {
         return Report::fails("a scheduler runs over it");
     }
     let judged_then = known.get(&fits.judged.as_str().into());
@@ -537,7 +543,16 @@ fn run_check_on_host(
             super::needs::check(cluster, kind)
         }
         Typed::Isolation(isolation) => is_isolated(machine, isolation, at, known),
-        Typed::LogFits(fits) => log_fits(cluster, fits, at, known),
+        Typed::LogFits(fits) => log_fits(cluster, fits, at, known, false),
+        Typed::SchedulerRuns(look) => {
+            let fits = |log| log_fits(cluster, log, at, known, true).finding == Finding::Holds;
+            let state = match open {
+                Some(process) if process.flags == Flags::Own && look.log.as_ref().is_some_and(fits) => "serves",
+                _ if machine.process.is_some() => "needs_stop",
+                _ => "stopped",
+            };
+            holds(json!({ "state": state }))
+        }
         Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
         Typed::Process(Process::Present(_) | Process::Running { .. }) => {
             is(machine.process.is_some(), "whether its process is there")

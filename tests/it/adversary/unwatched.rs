@@ -64,6 +64,24 @@ fn a_host_that_dies_while_the_commit_waits_gets_its_page_before_the_commit() {
 }
 
 #[test]
+fn the_start_restarts_only_a_scheduler_that_does_not_serve() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "start-normal");
+        let world = &mut walk.sim.world;
+        (0..3).for_each(|at| world.start(at));
+        let started = world.now;
+        world.machines[2].process.as_mut().unwrap().port_closed = true;
+        walk.wait_for_the_watch();
+        walk.end_with(&text, Exit::Done);
+        let machines = walk.sim.world.machines.each_ref();
+        let stayed = machines.map(|one| one.process.unwrap().since == started);
+        assert_eq!(stayed, [true, true, false]);
+        assert_eq!(walk.sim.state.describe_left_stopped(), None);
+    });
+}
+
+#[test]
 fn a_person_has_to_tick_the_orphans_of_a_commit_but_an_answers_file_does_not() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);

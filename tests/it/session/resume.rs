@@ -346,7 +346,7 @@ fn only_the_scheduler_that_ended_is_started_again() {
         .filter(|(_, _, kind)| matches!(typed(kind), Typed::Service(_)))
         .map(|(_, host, _)| host.as_str())
         .collect();
-    assert_eq!(on, ["s1", "s1"], "stopped and started");
+    assert_eq!(on, ["s1"]);
     assert_eq!(
         sim.state.cluster_health().unwrap().availability,
         Availability::Up

@@ -358,6 +358,7 @@ pub fn report(kind: &Kind, host: &str) -> Report {
             aurora_kinds::UnlistedSchedulers::report(3, 2, Some(&[])).outputs
         }
         Typed::StartLog(_) => json!({ "warning": "" }),
+        Typed::SchedulerRuns(_) => json!({ "state": "stopped" }),
         Typed::ServingLeader(_) => json!({ "name": "s2", "backups": 0 }),
         Typed::ConfigManagement(_) => actions::kinds::ConfigManagement::report(&[]).outputs,
         Typed::Leader(_) => json!({ "name": "s2", "url": "http://127.0.0.1:8081" }),

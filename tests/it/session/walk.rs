@@ -507,6 +507,10 @@ impl World for GaveUp {
         ) {
             self.given_up = false;
         }
+        if self.given_up && matches!(typed(&order.kind), Typed::SchedulerRuns(_)) {
+            let found = serde_json::json!({ "state": "needs_stop" });
+            return Outcome::Done(Report::passes("its port is closed").with_outputs(found));
+        }
         Outcome::Done(report(&order.kind, order.host.as_str()))
     }
 

@@ -22,6 +22,10 @@ use futures_util::future::join_all;
 use actions::{declare::visit_group_references, kinds::process::find_returned_host, prelude::*};
 use hosts::Host;
 use logs::replog::verdict::{self, TriageAnswer, TriageAnswers, VerdictInput};
+use runbook::{
+    kind::{Fields as _, KindField},
+    text::TextSlot,
+};
 
 fields! {
     /// Checks whether a scheduler can be started with this host's replica. It passes if no replica of the group has changed
@@ -97,7 +101,6 @@ const READ_TIME_SHARE: f64 = 0.8;
 
 impl Probe for LogFits {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let quorum = parse_quorum(&self.quorum)?;
         if let Some(report) = find_returned_host(context, &self.service, &self.among).await {
             return Ok(report);
         }
@@ -111,6 +114,29 @@ impl Probe for LogFits {
                 "process {pid} already uses this log, and nobody has checked it while it was stopped"
             )));
         }
+        self.compare(context).await
+    }
+}
+
+impl KindField for LogFits {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        for (_, field) in self.fields() {
+            field.visit_texts(visit);
+        }
+    }
+}
+
+impl LogFits {
+    /// The same check for a replica whose scheduler runs.
+    pub(crate) async fn check_in_use(&self, context: &Context<'_>) -> CheckResult {
+        match find_returned_host(context, &self.service, &self.among).await {
+            Some(report) => Ok(report),
+            None => self.compare(context).await,
+        }
+    }
+
+    async fn compare(&self, context: &Context<'_>) -> CheckResult {
+        let quorum = parse_quorum(&self.quorum)?;
         let hosts = context.hosts_of(&self.among);
         let unchanged = join_all(
             hosts

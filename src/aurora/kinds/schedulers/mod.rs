@@ -10,6 +10,7 @@ pub(crate) mod log_source;
 pub(crate) mod login;
 pub(crate) mod reach;
 pub(crate) mod scheduler_dirs;
+pub(crate) mod scheduler_runs;
 pub(crate) mod silent_log;
 pub(crate) mod staged_ids;
 pub(crate) mod staged_table;
