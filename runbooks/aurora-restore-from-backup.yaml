@@ -182,6 +182,7 @@ conditions:
   starts_anyway: { say: you chose to start anyway, text: "{{ inputs.start_anyway }}", is: [start them all the same] }
   has_restored: { say: a backup was restored, text: "{{ session.no_way_back }}", is: ["yes"] }
   starts_direct_log: { say: the backup was written directly, all: [chose_direct_route, has_restored] }
+  never_started: { say: no scheduler was started since the stop, all: [starts_direct_log, runs_to_the_end] }
   # Only for `outline`.
   plans_with_log:
     say: your plan recovers the log

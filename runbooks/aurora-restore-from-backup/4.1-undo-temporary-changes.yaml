@@ -20,7 +20,9 @@
   again_from: logs-at-rest
   undo: { unneeded: "the next steps start the schedulers, if a quorum has the right state" }
   do:
+    - { scheduler_runs: {}, when: never_started, register: still }
     - service: { stop_unwatched: scheduler }
+      when: { say: it may run, not: { all: [never_started, { text: "{{ outputs.still.state }}", is: [stopped] }] } }
   checks: [scheduler_is_stopped]
 
 - id: put-back
