@@ -3,6 +3,11 @@
 # Aurora's page: copy, stage, print and delete tasks, commit. The commit has no undo. The steps before it show what it
 # will kill; those after it check that a new leader has the restored tasks.
 
+conditions:
+  has_successor: { say: a standby has taken over, text: "{{ outputs.successor.name }}", known: true }
+  needs_restart: { say: no standby has taken over, not: has_successor }
+
+steps:
 - id: copy-backup
   title: Copy the backup to the leader
   why: A scheduler can only stage a file from its own backup directory.
@@ -241,12 +246,13 @@
       within: 120s
 
 - id: restart-committed
-  title: Restart every scheduler
+  title: Restart the schedulers, if none leads
   why: >-
-    The leader stops after a commit. From Aurora 0.21 on its process may survive with a closed port, so that no
-    supervisor restarts it. The same happens to any scheduler that has lost its leadership before.
-  expect: Every scheduler is stopped and started, still isolated from Mesos. Any of them may lead next.
+    The leader stops after a commit, and a standby usually takes over within seconds. If none does, all are restarted: from
+    Aurora 0.21 on, a former leader's process may survive with a closed port, so that no supervisor restarts it.
+  expect: A standby leads. Otherwise every scheduler is stopped and started, still isolated from Mesos.
   by_hand: |-
+    # Only if no other scheduler leads after 30 seconds:
     {{ service.scheduler.stop }}
     # A training that keeps its log needs only the start.
     {{ service.scheduler.start_held }}
@@ -255,6 +261,7 @@
   confirm: key
   with: commit
   idempotent: true
+  timeout: 2min
   holds_until: verify-tasks
   undo: { unneeded: "the cleanup stops the schedulers before it restores the flags" }
   guard:
@@ -270,19 +277,29 @@
     - port: { no_master_at: "{{ cluster.prepared_master_address }}" }
       say: nothing answers at the new master address
   do:
-    - service: { stop_unwatched: scheduler }
-    - { start_log: { mark: {} }, register: restart }
-    - { service: { start: scheduler }, when: { not: stays_blocked } }
-    - { service: { start_held: {} }, when: stays_blocked }
+    - { leader: { prepared: true, after: "{{ outputs.leader.name }}" }, may_fail: true, register: successor }
+    - { service: { stop_unwatched: scheduler }, when: needs_restart }
+    - { start_log: { mark: {} }, when: needs_restart, register: restart }
+    - { service: { start: scheduler }, when: { all: [needs_restart, { not: stays_blocked }] } }
+    - { service: { start_held: {} }, when: { all: [needs_restart, stays_blocked] } }
   gates:
+    - leader: { prepared: true }
+      say: a standby has taken over
+      when: has_successor
     - process: { running: {} }
       say: the scheduler runs
+      when: needs_restart
     - port: { open: "{{ host.http_at }}" }
       say: its HTTP port accepts connections
-      every: 250ms
+      when: needs_restart
+      every: 500ms
       within: 120s
   explain: { start_log: { since: restart } }
-  watch: { process: { running: {} }, when: stays_blocked, then: recheck, until: verify-tasks }
+  watch:
+    process: { running: {} }
+    when: { all: [stays_blocked, { any: [needs_restart, { not: { text: "{{ host.name }}", is: ["{{ outputs.leader.name }}"] } }] }] }
+    then: recheck
+    until: verify-tasks
 
 - id: new-leader
   title: Wait for the new leader

@@ -52,6 +52,19 @@ fn an_ended_scheduler_is_noticed_and_waits_for_a_confirmation() {
 }
 
 #[test]
+fn a_standby_that_takes_over_after_the_commit_is_not_restarted() {
+    at_the_commit(SYSTEMD, |walk, text| {
+        let starts = |walk: &Simulation| {
+            let machines = walk.sim.world.machines.each_ref();
+            machines.map(|one| one.process.map(|process| process.since))
+        };
+        let before = starts(walk);
+        walk.reach(text, "stop-for-cleanup");
+        assert_eq!(starts(walk), before);
+    });
+}
+
+#[test]
 fn an_answers_file_survives_a_scheduler_that_crashes_at_its_start() {
     at_the_commit(SYSTEMD, |walk, text| {
         let has_started = |walk: &Simulation| {
@@ -61,7 +74,10 @@ fn an_answers_file_survives_a_scheduler_that_crashes_at_its_start() {
                 .row(&"restart-committed".into(), &"s1".into());
             row.is_some_and(|row| row.status.is_verifying())
         };
+        // No standby takes over.
+        walk.sim.world.favourite = walk.sim.world.leader;
         assert_eq!(walk.follow_file(text, &has_started), None);
+        walk.sim.world.favourite = None;
         walk.sim.world.stop(0);
         walk.end_with(text, Exit::Done);
     });

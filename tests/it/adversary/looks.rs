@@ -262,7 +262,8 @@ fn who_leads(cluster: &Cluster, leader: &Leader) -> Report {
     let is_meant = leader
         .is
         .as_ref()
-        .is_none_or(|wanted| wanted.as_str() == name);
+        .is_none_or(|wanted| wanted.as_str() == name)
+        && (leader.after.as_ref()).is_none_or(|former| former.as_str() != name);
     let advertised = leader.prepared || cluster.registered.is_some();
     let outputs = json!({ "name": name, "url": format!("http://{name}:8081") });
     is(is_meant && advertised, format!("{name} leads")).with_outputs(outputs)

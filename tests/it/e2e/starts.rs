@@ -11,18 +11,18 @@ const EARLIER_ERROR: &str = "Error: Could not find or load main class Earlier";
 
 /// Runs a recovery. On these hosts, a launcher first runs `line` once this step has begun. No earlier check sees that.
 fn recover(hosts: &[&str], step: &str, line: &str, answers: &str) -> (Rig, Ran) {
-    recover_from(Scenario::WipedLog, hosts, step, line, answers)
+    recover_from((Scenario::WipedLog, 3), hosts, step, line, answers)
 }
 
 fn recover_from(
-    scenario: Scenario,
+    (scenario, schedulers): (Scenario, usize),
     hosts: &[&str],
     step: &str,
     line: &str,
     answers: &str,
 ) -> (Rig, Ran) {
     // The cluster starts last, because Linux refuses to write to a script while it starts that script.
-    let rig = Rig::created(scenario, 3);
+    let rig = Rig::created(scenario, schedulers);
     let (state, program) = (rig.state().display(), crate::binary());
     let has_begun =
         format!(r#"grep -rqs --include=journal.jsonl '"step_started":{{"step":"{step}"' {state}"#);
@@ -96,7 +96,7 @@ fn the_direct_route_goes_on_with_a_quorum_and_shows_the_error() {
 fn the_start_with_a_recovered_log_shows_the_error() {
     let answers = answers_text(Scenario::LostQuorum).replace("retries: 2\nwait: 3min", "");
     let (_rig, ran) = recover_from(
-        Scenario::LostQuorum,
+        (Scenario::LostQuorum, 3),
         &["s2", "s3"],
         "start-normal",
         FAILS,
@@ -108,9 +108,10 @@ fn the_start_with_a_recovered_log_shows_the_error() {
 #[test]
 #[ignore = "long"]
 fn the_restart_after_the_commit_shows_the_error() {
-    let hosts = ["s1", "s2", "s3"];
-    let (_rig, ran) = recover(&hosts, "restart-committed", FAILS, &patient("official"));
-    assert_shows_error(&ran, "“Restart every scheduler”");
+    // A single scheduler has no standby.
+    let (cluster, answers) = ((Scenario::WipedLog, 1), patient("official"));
+    let (_rig, ran) = recover_from(cluster, &["s1"], "restart-committed", FAILS, &answers);
+    assert_shows_error(&ran, "“Restart the schedulers, if none leads”");
 }
 
 #[test]

@@ -4,7 +4,10 @@
 //! nothing, and the result says so. An isolated leader is not advertised, so the election nodes in ZooKeeper
 //! are used instead. The check does not pass for a leader whose storage does not answer yet.
 
+use std::time::Duration;
+
 use futures_util::future::try_join_all;
+use tokio::time::{Instant, sleep};
 
 use crate::{
     leaders::roster::{build_roster, rendered_var, required_var, resolve_node_names},
@@ -41,6 +44,8 @@ fields! {
         pub prepared: bool,
         /// The host that must lead. Without it, any single leader passes.
         pub is: Option<Text> = default,
+        /// The host that has led until a commit. The check then waits up to 30 seconds for another one.
+        pub after: Option<Text> = default,
     }
 }
 
@@ -74,7 +79,8 @@ impl Spec for Leader {
             (None, Some(_)) => "/vars and ZooKeeper",
             (None, None) => "/vars",
         };
-        let is = phrase(", must be ", &self.is, "");
+        let is =
+            phrase(", must be ", &self.is, "") + &phrase(", another one than ", &self.after, "");
         let prepared = text_if(self.prepared, " isolated");
         format!(
             "find the{prepared} leader among {}, from {ways}{is}",
@@ -94,8 +100,44 @@ impl Spec for Leader {
 /// Number of bytes at the end of a log to search for the newest election.
 const LOG_TAIL_BYTES: u64 = 8 * 1024 * 1024;
 
+/// A standby is elected within a second, and then loads the log.
+const SUCCESSOR_WAIT: Duration = Duration::from_secs(30);
+const SUCCESSOR_POLL: Duration = Duration::from_millis(500);
+
 impl Probe for Leader {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
+        match &self.after {
+            Some(former) => self.wait_for_successor(context, former.as_str()).await,
+            None => self.find(context).await,
+        }
+    }
+}
+
+impl Leader {
+    async fn wait_for_successor(&self, context: &Context<'_>, former: &str) -> CheckResult {
+        let end = Instant::now() + SUCCESSOR_WAIT.min(context.time_left() / 2);
+        let mut others = context.hosts_of(&self.among);
+        others.retain(|host| host.as_str() != former);
+        loop {
+            let answers = ask_schedulers(context, self, &others).await?;
+            if (answers.iter()).all(|(_, answer)| *answer == VarsObservation::Refused) {
+                return Ok(Report::fails("no standby runs"));
+            }
+            let report = self.find(context).await.unwrap_or_else(Report::unknown);
+            if report.finding == Finding::Holds && Outputs::read(&report.outputs).name != former {
+                return Ok(report);
+            }
+            if Instant::now() >= end {
+                return Ok(Report::fails(format!(
+                    "no standby has taken over: {}",
+                    report.seen
+                )));
+            }
+            sleep(SUCCESSOR_POLL).await;
+        }
+    }
+
+    async fn find(&self, context: &Context<'_>) -> CheckResult {
         let hosts = context.hosts_of(&self.among);
         if hosts.is_empty() {
             return Err(format!("the inventory has no hosts in {}", self.among));
