@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{DecideResult, DecisionDraft, Refusal, cannot_render};
 use crate::{
     CheckPurpose, Effect, Event, Finding, GateEvidence, Need, RenderContext, RenderedGate, Report,
-    RowStatus, gate_view,
+    RowStatus, gate_view, progress::resting_gates,
 };
 use runbook::model::{Gate, HostName, Step, StepId};
 
@@ -141,7 +141,10 @@ impl DecisionDraft<'_> {
         };
         // After a resume, the last check could otherwise end the session with results from before the interruption.
         let awaits_rechecks = phase.serves && !self.state.rechecking.is_empty();
-        if awaits_rechecks || self.state.waits_for_returned_host(id) {
+        if awaits_rechecks
+            || self.state.waits_for_returned_host(id)
+            || !resting_gates::overslept(model, row).is_empty()
+        {
             return Ok(());
         }
         let is_waiting_useless = phase.serves && self.state.is_waiting_useless(step);
@@ -242,10 +245,15 @@ impl DecisionDraft<'_> {
                 outputs,
             })?;
         }
-        let interval_ms = self
-            .state
-            .runbook_gate(step, gate)
-            .map_or(1_000, |gate| gate.every_ms);
+        let (model, row) = (self.runbook_step(step)?, self.state.row(step, host));
+        let interval_ms = row
+            .and_then(|row| resting_gates::interval_ms(model, row, gate))
+            .unwrap_or(1_000);
+        if !unchanged && report.finding == Finding::Holds {
+            for other in row.map_or_default(|row| resting_gates::overslept(model, row)) {
+                self.check_gate(step, host, other, 0);
+            }
+        }
         if self.state.is_current(step) {
             self.recheck_if_overdue(step, host, gate)?;
             self.complete_row_if_passed(step, host)?;

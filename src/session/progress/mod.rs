@@ -8,6 +8,7 @@ pub mod outdated;
 pub mod output;
 pub mod proofs;
 pub mod recovered_results;
+pub(crate) mod resting_gates;
 pub mod resumption;
 pub mod routes;
 pub mod step_status;

@@ -275,8 +275,8 @@ async fn only_the_journal_entries_since_this_start_are_shown() {
     let before = run_check(&world, since.clone(), &known).await;
     assert_eq!(before.finding, Finding::Holds, "{before:?}");
     append_to_journal(dir, 2, &recorded("backup-dir"));
-    // Checks within one second share a look.
-    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    // Checks within two seconds share a look.
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
     let after = run_check(&world, since, &known).await;
     assert!(after.seen.ends_with("is not writable."), "{after:?}");
     assert!(!after.seen.contains("deflate_snapshots"), "{after:?}");

@@ -128,3 +128,53 @@ phases:
         assert!(next.unwrap().advice.starts_with(advice));
     }
 }
+
+/// The process is there at once, and the port opens at its 40th check.
+#[derive(Default)]
+struct Slow {
+    port_checks: usize,
+    /// For each check of the process: its delay, and how often the port was checked before.
+    process_checks: Vec<(u64, usize)>,
+}
+
+impl World for Slow {
+    fn attempt(&mut self, _: &ActionRequest) -> Outcome {
+        Outcome::Done(Report::passes("done"))
+    }
+
+    fn check(&mut self, request: &CheckRequest) -> Report {
+        if request.kind.name() == "port" {
+            self.port_checks += 1;
+            return actions::prelude::passes_if(self.port_checks >= 40, "the port");
+        }
+        self.process_checks
+            .push((request.delay_ms, self.port_checks));
+        Report::passes("it runs")
+    }
+}
+
+#[test]
+fn a_gate_that_has_passed_rests_during_a_start_and_is_checked_again_at_its_end() {
+    let runbook = RUNBOOK
+        .replace("command: { argv: [start] }", "service: { start: scheduler }")
+        .replace("within: 30s", "within: 1h\n          - port: { open: \"127.0.0.1:1\" }\n            within: 1h\n            every: 3s")
+        .replace("        danger:", "        on: { host: s1 }\n        danger:")
+        .replace("phases:", "needs: { services: [scheduler] }\nphases:");
+    let mut sim = Sim::new(&runbook, Mode::Recovery, Slow::default());
+    sim.begin();
+    sim.run().unwrap();
+    for _ in 0..200 {
+        sim.run_one_effect();
+    }
+    assert!(sim.state.is_over());
+    let checks = &sim.world.process_checks;
+    let mut meanwhile = checks.iter().filter(|(_, port)| (2..40).contains(port));
+    assert!(
+        meanwhile.all(|(delay_ms, _)| *delay_ms == 10_000),
+        "{checks:?}"
+    );
+    assert!(
+        checks.contains(&(0, 40)) || checks.contains(&(0, 41)),
+        "{checks:?}"
+    );
+}

@@ -19,8 +19,8 @@ use actions::{
 use hosts::lock;
 use logs::logscan::{StartOutput, StartStage};
 
-/// Several gates ask at the same time.
-pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// Several gates ask at the same time, and each look starts processes on a host that is busy with the start.
+pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 /// A log that is slow to read must not delay the start for longer.
 const MARK_MAX: Duration = Duration::from_secs(5);
 /// A service manager may need a moment until it has a process.
