@@ -38,7 +38,7 @@ pub fn run(peers: &[String]) -> Result<(), Box<dyn Error>> {
         let answers = ANSWERS.replace("kills_at_most: 3", &inputs);
         fs::write(dir.path().join("answers.yaml"), answers)?;
         let mut command = Command::new(program);
-        command.args("run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml".split(' ')).current_dir(&dir).env("XDG_STATE_HOME", dir.path());
+        command.args("run aurora-restore-from-backup --cluster cluster/inventory.yaml --answers answers.yaml --verbose".split(' ')).current_dir(&dir).env("XDG_STATE_HOME", dir.path());
         cluster.start()?;
         let figures = measure(&mut command);
         cluster.down()?;
