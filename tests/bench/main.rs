@@ -18,6 +18,7 @@ mod pty;
 mod recovery;
 mod replay;
 mod replog;
+mod restarts;
 #[expect(dead_code, reason = "made for tests, which use all of it")]
 #[path = "../it/hosts/ssh/rig.rs"]
 mod rig;
@@ -36,9 +37,9 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 14] = [
+const ALL: [&str; 15] = [
     "backup", "copy", "etcd", "impact", "journal", "logscan", "outage", "recovery", "replay",
-    "replog", "ssh", "table", "verify", "wizard",
+    "replog", "restarts", "ssh", "table", "verify", "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -72,6 +73,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
         "recovery" => recovery::run(rest),
         "replay" => replay::run(),
         "replog" => replog::run(rest),
+        "restarts" => restarts::run(rest),
         "ssh" => {
             ssh::run();
             Ok(())
