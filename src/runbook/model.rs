@@ -500,7 +500,8 @@ pub struct Gate {
     pub when: Option<Condition>,
     /// The meaning of a passed check, in words, such as `it has prices`.
     pub say: Option<Text>,
-    /// The time between two checks. Without it, `1s`.
+    /// The time between two checks. Without it, `1s`. In a step that starts a service, only the first gate that fails keeps
+    /// this pace: the others are checked every 10 seconds, and again at the end.
     #[serde(rename = "every", default, deserialize_with = "raw::time")]
     #[schemars(with = "String")]
     pub every_ms: u64,

@@ -1,7 +1,8 @@
 //! The outage of a recovery of Aurora, counted in plain restarts of schedulers that need 20 seconds to start.
 //!
 //! It lasts from the first closed port until a scheduler has registered. Aim: 3.5 restarts on the official route, and 1.3
-//! on the direct one. The arguments are pairs: another build, and its answers file for the scenario `wiped-log`.
+//! on the direct one. Each host is behind its own ssh server, and the last start also shows how many processes the checks
+//! start there; aim at most five a second. The arguments are pairs: another build, and its answers file for the scenario `wiped-log`.
 
 use std::{
     fs,
@@ -13,7 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::pty::Result;
+use crate::{pty::Result, rig::Rig};
 use practice::{Cluster, ControlVerb, Options, PracticeService, Scenario};
 
 const ANSWERS: &str = include_str!("../../assets/practice/wiped-log.answers.yaml");
@@ -30,7 +31,8 @@ pub fn run(peers: &[String]) -> Result<()> {
     }
     for route in ["official", "direct"] {
         for (build, answers) in &builds {
-            let dir = tempfile::tempdir()?;
+            let rig = Rig::start(3, "").ok_or("there is no sshd")?;
+            let dir = &rig.dir;
             let cluster = Cluster::create(&Options {
                 dir: Some(dir.path().join("cluster")),
                 scenario: Scenario::WipedLog,
@@ -40,6 +42,13 @@ pub fn run(peers: &[String]) -> Result<()> {
             })?;
             let answers = answers.replace("inputs:\n", &format!("inputs:\n  route: {route}\n"));
             fs::write(dir.path().join("answers.yaml"), answers)?;
+            let mut inventory = fs::read_to_string(cluster.inventory_path())?;
+            for host in ["a", "b", "c"] {
+                let reach = format!("reach: {{ ssh: {{ to: {host}, same_machine: true }} }}");
+                inventory = inventory.replacen("reach: local", &reach, 1);
+            }
+            let ssh = format!("ssh: {{ config: {} }}\n", rig.config.display());
+            fs::write(cluster.inventory_path(), inventory + &ssh)?;
             let mut command = Command::new(build);
             command.args([
                 "run",
@@ -48,7 +57,7 @@ pub fn run(peers: &[String]) -> Result<()> {
                 "answers.yaml",
                 "--cluster",
             ]);
-            command.arg(cluster.inventory_path()).current_dir(&dir);
+            command.arg(cluster.inventory_path()).current_dir(dir);
             command
                 .env("XDG_STATE_HOME", dir.path())
                 .stdout(Stdio::null());
@@ -56,16 +65,26 @@ pub fn run(peers: &[String]) -> Result<()> {
             cluster.down()?;
             let (outage, restart) = figures?;
             println!(
-                "{route} route, {build}: {:.2} restarts (down for {outage:.1} s; a restart takes {restart:.1} s)",
-                outage / restart
+                "{route} route, {build}: {:.2} restarts (down for {:.1} s; a restart takes {:.1} s); \
+                 {:.1} processes a second on each host during a start",
+                outage.seconds / restart.seconds,
+                outage.seconds,
+                restart.seconds,
+                (outage.processes - restart.processes) / 3.0
             );
         }
     }
     Ok(())
 }
 
-/// Returns the seconds of the outage, and those of a plain restart after it.
-fn measure(cluster: &Cluster, command: &mut Command) -> Result<(f64, f64)> {
+struct Downtime {
+    seconds: f64,
+    /// New processes and threads on this machine in each second of the last start.
+    processes: f64,
+}
+
+/// Returns the outage, and a plain restart after it.
+fn measure(cluster: &Cluster, command: &mut Command) -> Result<(Downtime, Downtime)> {
     slow_down(cluster)?;
     cluster.start()?;
     wait_until(|| metrics(cluster).all(|vars| vars.is_some()))?;
@@ -82,19 +101,40 @@ fn measure(cluster: &Cluster, command: &mut Command) -> Result<(f64, f64)> {
             cluster.service(&scheduler.name, PracticeService::Scheduler, verb)?;
         }
     }
-    wait_until(|| has_registered(cluster))?;
-    Ok((outage, began.elapsed().as_secs_f64()))
+    Ok((outage, downtime(began, || has_registered(cluster))?))
 }
 
-fn outage_of(cluster: &Cluster, session: &mut Child) -> Result<f64> {
+fn outage_of(cluster: &Cluster, session: &mut Child) -> Result<Downtime> {
     let mut has_ended = || !matches!(session.try_wait(), Ok(None));
     wait_until(|| has_ended() || metrics(cluster).any(|vars| vars.is_none()))?;
-    let began = Instant::now();
-    wait_until(|| has_ended() || has_registered(cluster))?;
+    let outage = downtime(Instant::now(), || has_ended() || has_registered(cluster))?;
     if has_ended() {
         return Err("the recovery did not succeed".into());
     }
-    Ok(began.elapsed().as_secs_f64())
+    Ok(outage)
+}
+
+fn downtime(began: Instant, mut is_over: impl FnMut() -> bool) -> Result<Downtime> {
+    let mut counts = Vec::new();
+    wait_until(|| {
+        counts.push((Instant::now(), fs::read_to_string("/proc/stat")));
+        is_over()
+    })?;
+    let end = Instant::now();
+    let count_before = |seconds| {
+        let (_, stat) = counts
+            .iter()
+            .find(|(at, _)| (end - *at).as_secs() < seconds)?;
+        let mut lines = stat.as_ref().ok()?.lines();
+        lines.find_map(|line| line.strip_prefix("processes ")?.parse::<f64>().ok())
+    };
+    let (early, late) = count_before(17)
+        .zip(count_before(5))
+        .ok_or("/proc/stat has no count")?;
+    Ok(Downtime {
+        seconds: (end - began).as_secs_f64(),
+        processes: (late - early) / 12.0,
+    })
 }
 
 /// As with Java, the command line shows the flags at once, and the log grows during the start.

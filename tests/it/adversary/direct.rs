@@ -133,7 +133,9 @@ pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierO
                 _ if let Some(silent) = silent_host(cluster, known) => return silent,
                 _ => included(known).all(|at| comes_from(cluster.machines[at].log, new)),
             };
+            let copied_to = Vec::from_iter(matches!(kind, NewLog::Installed(_)).then(|| HOSTS[at]));
             actions::prelude::passes_if(passes, "whether it is the new log")
+                .with_outputs(serde_json::json!({ "copied_to": copied_to }))
         }
         Typed::LogsUnchanged(kind) => {
             let has_changed = |index: usize| {
@@ -216,20 +218,14 @@ pub fn direct(scenario: Scenario) -> String {
 }
 
 #[test]
-fn the_direct_route_starts_once_and_needs_no_flags_and_no_login() {
+fn the_direct_route_stops_and_starts_once_and_needs_no_flags_and_no_login() {
     story(LOST, |walk| {
         walk.sim.world.refuses_login = true;
         let closing = walk.end_with(&direct(Scenario::CorruptLog), Exit::Done);
         walk.assert_serves(0, TASKS_IN_BACKUP);
-        assert_eq!(
-            walk.sim
-                .state
-                .service_changes
-                .iter()
-                .filter(|change| change.is_start)
-                .count(),
-            3
-        );
+        let changes = walk.sim.state.service_changes.iter();
+        let starts: Vec<_> = changes.map(|change| change.is_start).collect();
+        assert_eq!(starts, [false, false, false, true, true, true]);
         assert!(
             !walk.has_started("set-flags")
                 && closing.contains("restored directly")
@@ -237,6 +233,25 @@ fn the_direct_route_starts_once_and_needs_no_flags_and_no_login() {
             "{closing}"
         );
     });
+}
+
+#[test]
+fn a_log_that_is_in_place_on_every_host_is_no_longer_the_only_copy() {
+    let survivor = [Some(Original), Some(Damaged), Some(Damaged)];
+    for (step, is_only_copy) in [("stage-log", true), ("stop-for-cleanup", false)] {
+        story(survivor, |walk| {
+            let text = answers(Scenario::LostQuorum);
+            walk.reach(&text, step);
+            super::stories::power_off(&mut walk.sim.world, 0);
+            let problem = |walk: &Simulation| walk.sim.state.problem(walk.sim.now);
+            assert_eq!(
+                walk.follow_file(&text, &|walk| problem(walk).is_some()),
+                None
+            );
+            let remedies = format!("{:?}", problem(walk).unwrap().remedies);
+            assert_eq!(remedies.contains("only it has"), is_only_copy, "{remedies}");
+        });
+    }
 }
 
 #[test]

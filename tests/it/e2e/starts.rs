@@ -2,8 +2,14 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
-use super::rig::{RECOVERY_TIMEOUT, Ran, Rig, answers_text};
-use practice::Scenario;
+use serde_json::json;
+
+use super::rig::{RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers_text, get, wait_for};
+use crate::aurora::kinds::run_check;
+use actions::{Environment, Secrets};
+use practice::{ControlVerb, PracticeService, Scenario};
+use runbook::inventory::load_inventory;
+use session::EarlierOutputs;
 
 const ERROR: &str = "the directory service cannot be reached";
 const FAILS: &str = "echo 'ldap: the directory service cannot be reached'; exit 1";
@@ -137,4 +143,30 @@ fn the_wait_of_the_file_outlasts_a_scheduler_that_crashes_for_a_while() {
     let (_rig, ran) = recover(&["s3"], "start-normal", &crashes, &answers);
     let ran = ran.expect(0);
     assert!(ran.out.contains(ERROR) || ran.err.contains(ERROR));
+}
+
+#[tokio::test]
+async fn only_a_scheduler_with_the_real_master_and_the_right_log_counts_as_serving() {
+    let rig = Rig::up(Scenario::Healthy, 3);
+    let inventory = load_inventory("i", &fs::read(rig.inventory()).unwrap()).unwrap();
+    let program = Some(crate::binary().as_ref());
+    let world = Environment::with_stub(inventory.into(), Secrets::default(), program);
+    let (plan, known) = (rig.cluster().plan(), EarlierOutputs::new());
+    let (at, master) = (plan.schedulers[0].http_address(), plan.mesos_master());
+    let state = async |master: &str, path_var: &str| {
+        let log = json!({ "service": "scheduler", "among": "schedulers", "path_var": path_var, "quorum": "2", "judged": "last" });
+        let look = json!({ "service": "scheduler", "url": format!("http://{at}"), "master": master, "log": log });
+        let report = run_check(&world, json!({ "scheduler_runs": look }), &known).await;
+        report.outputs["state"].as_str().unwrap().to_owned()
+    };
+    wait_for("it has opened its log", SHORT, || {
+        let vars = String::from_utf8(get(&at, "/vars")?.1).ok()?;
+        (vars.contains("STORAGE_PREPARED 1") || vars.contains("ACTIVE 1")).then_some(())
+    });
+    assert_eq!(state(&master, "log_dir").await, "serves");
+    assert_eq!(state("127.0.0.1:9", "log_dir").await, "needs_stop");
+    assert_eq!(state(&master, "backup_dir").await, "needs_stop");
+    let (service, verb) = (PracticeService::Scheduler, ControlVerb::Stop);
+    rig.cluster().service("s1", service, verb).unwrap();
+    assert_eq!(state(&master, "log_dir").await, "stopped");
 }
