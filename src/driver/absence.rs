@@ -8,22 +8,36 @@ use text::clean::line;
 const TRIES_MAX: usize = 3;
 
 pub async fn secure(handle: &EngineHandle) {
+    // If that fails, the service has to be stopped.
+    if handle.snapshots.borrow().state.renews_before_leaving() {
+        send_secure(handle).await;
+    }
     let Some(what) = handle.snapshots.borrow().state.securing() else {
         return;
     };
     tell!("Before it ends, Firstlight will {what} …");
+    if send_secure(handle).await {
+        print_results(handle);
+    }
+}
+
+/// Returns true once its actions have ended.
+async fn send_secure(handle: &EngineHandle) -> bool {
     drop(handle.send(Command::Pause).await);
     for _ in 0..TRIES_MAX {
         wait_until_idle(handle).await;
         match handle.send(Command::Secure).await {
-            Ok(_) => return print_results(handle).await,
+            Ok(_) => {
+                wait_until_idle(handle).await;
+                return true;
+            }
             Err(refusal) => tell!("{refusal}"),
         }
     }
+    false
 }
 
-async fn print_results(handle: &EngineHandle) {
-    wait_until_idle(handle).await;
+fn print_results(handle: &EngineHandle) {
     for action in &handle.snapshots.borrow().state.side_actions {
         let (host, is_stop) = (&action.host, action.kind.stopped_service().is_some());
         match &action.result {

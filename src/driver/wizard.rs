@@ -66,7 +66,11 @@ pub async fn run(running: &RunningSession, is_chained: bool) -> anyhow::Result<O
                 .exec();
             return Err(error).context(format!("taking over; run `firstlight resume {id}`"));
         }
-        TuiExit::SecureAndLeave => Some(running.secure_and_leave("the engineer left").await),
+        TuiExit::SecureAndLeave => {
+            let exit = running.secure_and_leave("the engineer left").await;
+            print_closing_lines(&running.state());
+            Some(exit)
+        }
         TuiExit::Over | TuiExit::Left => {
             print_closing_lines(&state);
             Some(Exit::Left)

@@ -231,6 +231,7 @@ fn parse_command(state: &State, command: &str, now: Stamp) -> ParsedInput {
     match word {
         "help" | "?" => ParsedInput::Help(Activity::Keys, HELP.to_owned()),
         "leave" | "q" | "quit" => match (state.securing(), reason.as_str()) {
+            (None, _) if state.renews_before_leaving() => ParsedInput::SecureAndLeave,
             (None, _) | (_, "now") => ParsedInput::Leave,
             (_, "stopped") => ParsedInput::SecureAndLeave,
             (Some(securing), _) => print(format!(

@@ -111,6 +111,12 @@ impl State {
         (!hosts.iter().all(is_secured)).then(|| format!("stop every {service}, and {block}"))
     }
 
+    /// True if leaving is safe only as far as this session knows. [`Command::Secure`](crate::Command::Secure) then runs the
+    /// inventory's own `hold` command again, and stops nothing.
+    pub fn renews_before_leaving(&self) -> bool {
+        self.guarded().is_some() && self.securing().is_none() && !self.needed_blocks().is_empty()
+    }
+
     /// Says whether a cluster that this session keeps down stays so if the engineer leaves now.
     pub fn describe_absence(&self) -> Option<String> {
         self.describe_downtime()?;
@@ -248,6 +254,11 @@ impl DecisionDraft<'_> {
         };
         if !self.state.is_paused {
             self.emit(Event::Paused)?;
+        }
+        if self.state.renews_before_leaving() {
+            let blocks = self.state.needed_blocks();
+            return (blocks.into_iter())
+                .try_for_each(|(host, kind)| self.start_renewal(&host, kind));
         }
         for host in hosts {
             let mut kind = self.render_kind(&model.id, &host, block)?;

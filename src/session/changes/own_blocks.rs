@@ -1,5 +1,5 @@
 //! Start blocks by the inventory's own `hold` command. No check can see such a block, so the command runs again whenever
-//! someone may have lifted it: after a resume, after a repeated stop, and before a step destroys data.
+//! someone may have lifted it: after a resume, after a repeated stop, before a step destroys data, and before leaving.
 
 use crate::{
     State,
@@ -82,6 +82,13 @@ impl State {
 
     pub(crate) fn has_failed_block(&self, host: &HostName) -> bool {
         (self.own_blocks.get(host)).is_some_and(|block| matches!(block.trust, Trust::Failed(_)))
+    }
+
+    pub(crate) fn needed_blocks(&self) -> Vec<(HostName, Kind)> {
+        let hosts = self.own_blocks.keys();
+        let blocks =
+            hosts.filter_map(|host| Some((host.clone(), self.needed_block(host)?.kind.clone())));
+        blocks.collect()
     }
 
     /// The block of a host, if it is still meant to be there, and its command would stop nothing that has to run.

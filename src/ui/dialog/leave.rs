@@ -92,7 +92,8 @@ impl DialogContent for Leave {
     }
 
     fn submit(&self, situation: Situation<'_>, ui: &mut UiState) {
-        ui.secures_first = self.securing.is_some() && self.selected == 0;
+        ui.secures_first = self.securing.is_some() && self.selected == 0
+            || situation.is_writing() && situation.state.renews_before_leaving();
         handlers::leave_when_idle(situation, ui);
     }
 }

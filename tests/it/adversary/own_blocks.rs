@@ -69,3 +69,25 @@ fn no_log_is_renamed_before_it_is_set_again() {
         });
     }
 }
+
+#[test]
+fn leaving_empty_logs_sets_it_again_and_stops_the_schedulers_only_if_that_fails() {
+    let service = format!("{OWN_HOLD}, hold_keeps_running: true");
+    for fails in [false, true] {
+        at_step(&service, "commit", |walk, _| {
+            walk.lift_block();
+            walk.sim.world.machines[0].hold_outcome = fails.then(|| Outcome::failed("no"));
+            assert!(walk.sim.state.renews_before_leaving());
+            walk.secure();
+            assert_eq!(walk.is_lifted(), fails);
+            assert_eq!(walk.sim.state.securing().is_some(), fails);
+            assert!(
+                walk.sim
+                    .world
+                    .machines
+                    .iter()
+                    .all(|one| one.process.is_some())
+            );
+        });
+    }
+}
