@@ -161,7 +161,7 @@ impl State {
                 .all(|host| self.stopped_at_leave.contains(host))
             && self.watch_stop_notice().is_none()
             && self.watch_warnings().is_empty();
-        is_own.then(|| format!("you stopped every {service} when you left"))
+        is_own.then(|| format!("every {service} was stopped when the session was left"))
     }
 
     /// An attempt to unblock may work although nobody sees its result.
@@ -219,18 +219,17 @@ impl State {
         self.absence_change(host, false)
     }
 
-    /// What was changed before leaving, and is in the way of this step. A stop needs no undo before it, and a
-    /// step without a way back must not count as begun because of one.
+    /// What was changed before leaving, and is in the way of this step. The bar stays until after a stop, because
+    /// a service that keeps restarting would take its place. A step without a way back must not count as begun by its undo.
     pub(crate) fn absence_change_before(
         &self,
         model: &Step,
+        action: &Kind,
         host: &HostName,
     ) -> Option<&UndoEntry> {
-        let needs_data = |kind: &Kind| {
-            kind.stopped_service().is_none() && !kind.blocks_start() && !kind.is_undo()
-        };
-        let is_affected = model.starts_service()
-            || model.danger == Danger::Changes && model.changes().any(needs_data);
+        let needs_data = !(action.is_read_only() || action.is_undo() || action.blocks_start())
+            && action.stopped_service().is_none();
+        let is_affected = needs_data && (model.starts_service() || model.danger == Danger::Changes);
         let bar = self.absence_bar(host).filter(|_| is_affected);
         bar.or_else(|| self.absence_block(host).filter(|_| model.starts_service()))
     }

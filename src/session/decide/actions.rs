@@ -49,7 +49,10 @@ impl DecisionDraft<'_> {
         if step.is_unconfirmed(model) && !action.kind.is_read_only() {
             return self.stop_row(id, host, NOT_CONFIRMED);
         }
-        let ends_block = self.state.absence_change_before(model, host).is_some();
+        let ends_block = self
+            .state
+            .absence_change_before(model, &action.kind, host)
+            .is_some();
         if (ends_block || !action.kind.is_read_only()) && self.state.holds_back(model) {
             return Ok(());
         }
@@ -60,7 +63,7 @@ impl DecisionDraft<'_> {
         if (ends_block || !action.kind.is_read_only()) && self.waits_for_block(model, host)? {
             return Ok(());
         }
-        if let Some(block) = self.state.absence_change_before(model, host) {
+        if let Some(block) = self.state.absence_change_before(model, &action.kind, host) {
             // The step's guards expect that the block is gone.
             let request = self.new_request(model, host, block.kind.clone());
             self.record_start(&request, next, Some(block.id), None, None)?;

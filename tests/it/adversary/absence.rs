@@ -183,7 +183,7 @@ fn the_stop_before_leaving_is_no_problem_after_a_resume() {
         walk.secure();
         walk.resume();
         let mut wizard = ScriptedWizard::default();
-        let page = walk.wait_for(&mut wizard, "You stopped every scheduler when you left");
+        let page = walk.wait_for(&mut wizard, "Every scheduler was stopped when the session");
         assert!(!page.contains("has changed"), "{page}");
         wizard.press(walk, &[KeyCode::Enter]);
         walk.wait_for(&mut wizard, "type to confirm: overwrite");

@@ -277,6 +277,17 @@ async fn a_directory_that_the_user_cannot_write_is_a_fault_and_a_missing_one_is_
 }
 
 #[tokio::test]
+async fn the_file_that_firstlight_has_put_in_the_place_of_an_empty_log_is_no_fault() {
+    let site = Site::new();
+    let log = site.dir.path().join("db");
+    let bar = serde_json::json!({ "empty_log": { "bar": { "path": log, "to": log.with_extension("empty") } } });
+    let world = super::kinds::single_host_world();
+    super::kinds::run_knowing(&world, bar, session::EarlierOutputs::new()).await;
+    assert!(log.is_file());
+    assert_found(site.check(&flags("")).await, ("", ""));
+}
+
+#[tokio::test]
 async fn a_port_of_another_program_is_a_fault_that_names_the_program() {
     let mut site = Site::new();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -1,7 +1,9 @@
 //! The directories that a scheduler writes, and the files that its flags name.
 
 use super::{Findings, Scheduler};
-use crate::{flags::next_start::NextStart, schedulers::scheduler_dirs::SCRIPT};
+use crate::{
+    flags::next_start::NextStart, log::empty_log::is_barred, schedulers::scheduler_dirs::SCRIPT,
+};
 use actions::{prelude::*, program::sh};
 use hosts::{DiscardOutput, ProgramEnd, Run};
 
@@ -27,6 +29,8 @@ pub(super) async fn check(
     let user = scheduler.check.user.as_str();
     for (what, path) in lines.iter().filter_map(|line| line.split_once(' ')) {
         match what {
+            // The session that has put this file there takes it back before its start.
+            "directory" if is_barred(scheduler.context, path).await.is_ok_and(|is| is) => {}
             "directory" => findings
                 .faults
                 .push(describe_unwritable(scheduler, path).await),

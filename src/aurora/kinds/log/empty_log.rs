@@ -79,7 +79,7 @@ impl ActionImpl for EmptyLog {
     }
 }
 
-async fn is_barred(context: &Context<'_>, path: &str) -> Result<bool, ActionError> {
+pub(crate) async fn is_barred(context: &Context<'_>, path: &str) -> Result<bool, ActionError> {
     let stat = context.stat(path).await?;
     Ok(stat.is_some_and(|stat| stat.kind == PathKind::File)
         && (context.host.read_file(path, FILE_BYTES_MAX).await?).starts_with(TITLE.as_bytes()))
@@ -105,7 +105,8 @@ async fn bar(context: &Context<'_>, path: &str, kept: &str) -> ActionResult {
     }
     let text = format!(
         "{TITLE}\n\nThe replicated log is empty, so A START WOULD ORPHAN EVERY RUNNING TASK.\n\
-         `firstlight resume` continues the recovery, and puts {kept} back here.\n"
+         `firstlight resume` continues the recovery, and puts {kept} back here.\n\
+         Only if nobody can resume it, remove this file by hand, and restore a backup before any start.\n"
     );
     let attributes = with_mode(above.attributes, FILE_MODE);
     let file = hosts::Replacement {
