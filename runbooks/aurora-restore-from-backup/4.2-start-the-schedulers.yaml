@@ -19,7 +19,7 @@
   when: { any: [{ all: [quorum_has_state, { say: at most one log conflicts with it, not: logs_conflict }] }, starts_anyway] }
   decision:
     headline: Start {{ cluster.name }} normally
-    means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }}"
+    means: "{{ outputs.unknown.when_text }} {{ outputs.unknown.spares }} A scheduler that runs without serving is restarted."
     costs: "{{ outputs.unknown.costs }}."
     proof:
       - { step: flags-are-back, as: The usual flags are back }
