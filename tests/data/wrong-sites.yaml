@@ -6,7 +6,7 @@
 - { on: aurora, set: { zookeeper: "127.0.0.1:9" }, ends: before-the-stop, codes: [16, 16], says: "127.0.0.1:9" }
 - { on: aurora, set: { serverset_path: OLDs }, ends: before-the-stop, codes: [22, 22], says: correct serverset_path }
 - { on: aurora, set: { log_group_path: OLDs }, ends: before-the-stop, codes: [22, 22], says: correct log_group_path }
-- { on: aurora, set: { master_url: "http://127.0.0.1:9" }, ends: before-the-stop, codes: [22, 4], says: "127.0.0.1:9" }
+- { on: aurora, set: { master_url: "http://127.0.0.1:9" }, ends: before-the-stop, codes: [22, 4], says: the kills cannot be counted, doctor: "127.0.0.1:9" }
 - { on: aurora, set: { mesos_master_address: "127.0.0.1:9" }, ends: before-the-stop, codes: [22, 22], says: "127.0.0.1:9" }
 - { on: aurora, set: { prepared_master_address: "zk://localhost:1111" }, ends: before-the-stop, codes: [22, 3], says: has no path after the host }
 - { on: aurora, set: { scheduler_user: daemon }, ends: before-the-stop, codes: [22, 22], says: not to daemon, fails: log_dir }
@@ -153,4 +153,4 @@
 - { on: etcd, set: { snapshots: OLDs }, ends: completes, codes: [22, 0], says: snapshotss does not exist, doctor: snapshotss }
 - { on: etcd-with-lost-member, set: { settings_file: OLDs }, ends: before-the-stop, codes: [22, 22], says: settingss does not exist }
 - { on: etcd-with-lost-member, set: { /services/etcd/start: [/no/such] }, ends: before-the-stop, codes: [22, 22], says: there is no program /no/such }
-- { on: etcd-with-lost-member, set: { client: "http://127.0.0.1:9" }, ends: later, codes: [22, 0], says: check `client` }
+- { on: etcd-with-lost-member, set: { client: "http://127.0.0.1:9" }, ends: later, codes: [22, 0], says: correct client in the inventory }

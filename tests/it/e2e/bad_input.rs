@@ -91,7 +91,7 @@ fn stuck(rig: &Rig) -> String {
         &answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0"),
     );
     let ran = rig.without_backups(|| rig.start_recovery(&answers).wait(SHORT).expect(7));
-    assert!(ran.err.contains("early-backups"), "{}", ran.err);
+    assert!(ran.err.contains("“Check the backups”"), "{}", ran.err);
     answers
 }
 

@@ -41,7 +41,7 @@ struct Row {
     /// The exit codes of `doctor` and of the dry run.
     codes: (i32, i32),
     /// A text that a sound site does not print. All three commands print it for a refused site, the run for one that
-    /// fails later, and the run or the dry run for one that completes.
+    /// fails later, and the verbose run or dry run for one that completes.
     says: String,
     /// The words of `doctor`, if they are others, or if the site is not refused.
     doctor: Option<String>,
@@ -217,13 +217,17 @@ impl Site {
             Ending::Completes => "3min",
         }
         .into();
+        // Its later changes are known only after the stop.
+        if change.open.is_some() {
+            self.answers["inputs"]["kills_at_most"] = "any".into();
+        }
         let answers = self.rig.file(
             "answers.yaml",
             &serde_yaml::to_string(&self.answers).unwrap(),
         );
         let inventory = self.wrong_inventory(change);
         let runbook = self.answers["runbook"].as_str().unwrap();
-        let run = [
+        let mut run = vec![
             "run",
             runbook,
             "--cluster",
@@ -231,6 +235,7 @@ impl Site {
             "--answers",
             &answers,
         ];
+        run.extend((ends == Ending::Completes).then_some("--verbose"));
         let _open = change.open.as_ref().map(|dir| self.open_files(dir));
         self.shell(&change.damage.0);
         let doctor = self.run(change, &["doctor", &inventory, "--json"]);
