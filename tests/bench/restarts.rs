@@ -148,7 +148,15 @@ fn slow_down(cluster: &Cluster) -> Result<()> {
     fs::write(&slow, script)?;
     fs::set_permissions(&slow, fs::Permissions::from_mode(0o755))?;
     for scheduler in &cluster.plan().schedulers {
-        let launcher = cluster.layout().home(&scheduler.name).launcher();
+        let home = cluster.layout().home(&scheduler.name);
+        // By default, a leader that is up a moment before the others waits 15 seconds. Chance would then decide the ratio.
+        let retry = "EXTRA_SCHEDULER_ARGS=\"-native_log_election_timeout=1secs ";
+        let flags = fs::read_to_string(home.flags_file())?;
+        fs::write(
+            home.flags_file(),
+            flags.replace("EXTRA_SCHEDULER_ARGS=\"", retry),
+        )?;
+        let launcher = home.launcher();
         let script = fs::read_to_string(&launcher)?;
         fs::write(launcher, script.replace(program, &slow.to_string_lossy()))?;
     }
