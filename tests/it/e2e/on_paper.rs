@@ -234,7 +234,7 @@ fn follow_the_plan(rig: &Rig, is_short: bool) {
             .contains("scheduler: OK")
             || is_old
     );
-    reader.follow("Restart every scheduler");
+    reader.follow("Restart the schedulers, if none leads");
     showing("scheduler_lifecycle_LEADER_AWAITING_REGISTRATION 1");
     for title in [
         "Stop every scheduler again",

@@ -63,7 +63,7 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
             .run(&[&from[..], &["--answers", answers, "--because", "lost"]].concat())
             .expect(code);
         assert!(
-            code == 9 || ran.err.contains("firstlight: “Put the new log in place”"),
+            code == 9 || ran.err.contains("`copy-log` is not allowed to run"),
             "{}",
             ran.tail()
         );
