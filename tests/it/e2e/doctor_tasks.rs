@@ -92,7 +92,7 @@ fn the_error_of_a_start_is_in_doctor_and_in_the_diagnosis() {
     rig.start_recovery(&rig.file("answers.yaml", &answers))
         .wait(RECOVERY_TIMEOUT);
     let journal = fs::read_to_string(rig.session().join("journal.jsonl")).unwrap();
-    assert!(journal.contains(&format!("The scheduler on s1 {error}")));
+    assert!(journal.contains("The last start on s1 has failed: Unknown option: -no_such_flag"));
 }
 
 #[test]
