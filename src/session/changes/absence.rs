@@ -164,6 +164,23 @@ impl State {
         is_own.then(|| format!("every {service} was stopped when the session was left"))
     }
 
+    /// `None` unless the stop before leaving has ended a service that a step had started.
+    pub(crate) fn describe_stop_at_leave(&self) -> Option<String> {
+        let ended = self.stopped_at_leave.iter().filter_map(|host| {
+            let mut changes = self.service_changes.iter();
+            changes
+                .rfind(|change| &change.host == host)
+                .filter(|last| last.is_start)
+        });
+        let ended: Vec<_> = ended.collect();
+        let hosts: Vec<_> = ended.iter().map(|start| start.host.as_str()).collect();
+        Some(format!(
+            "The {} on {} was stopped when the session was left.",
+            ended.first()?.service,
+            hosts.join(", ")
+        ))
+    }
+
     /// An attempt to unblock may work although nobody sees its result.
     pub(crate) fn block_may_end(&mut self, host: &HostName, kind: &Kind) {
         if let Some(Role::Blocks {

@@ -51,7 +51,8 @@ impl State {
     }
 
     /// Says how far the changes have come, by the `leaves` of the last step that has one, and of the step without an undo.
-    /// A step that has begun may have made the last `leaves` untrue, and so may an undo, or a start by someone else.
+    /// A step that has begun may have made the last `leaves` untrue. So may an undo, a start by someone else, and the stop
+    /// before leaving.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
         let reached = self
@@ -63,7 +64,9 @@ impl State {
         let mut later = self
             .steps_with_models()
             .skip_while(|(step, _)| step.id != last.id);
+        let stopped = self.describe_stop_at_leave();
         let holds = !self.has_begun_undo(&last.id)
+            && stopped.is_none()
             && !self.has_outdated_stop()
             && !later.any(|(step, model)| model.leaves.is_some() && self.is_half_done(step));
         let point = self.point_of_no_return();
@@ -78,7 +81,7 @@ impl State {
             self.is_half_done(step) && !is_told
         });
         let begun = begun.map(|step| format!("“{}” has begun.", self.step_title(&step.id)));
-        let parts = [permanent, holds.then_some(text), begun];
+        let parts = [permanent, holds.then_some(text), stopped, begun];
         let parts: Vec<_> = parts.into_iter().flatten().collect();
         (!parts.is_empty()).then(|| parts.join(" "))
     }

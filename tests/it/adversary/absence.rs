@@ -133,6 +133,21 @@ fn no_start_orphans_the_tasks_after_leaving_whatever_the_service_manager_is() {
 }
 
 #[test]
+fn a_staged_backup_is_gone_after_the_stop_before_leaving() {
+    at_the_commit(COMMANDS, |walk, text| {
+        let progress = |walk: &Simulation<'_>| walk.sim.state.describe_progress().unwrap();
+        assert!(progress(walk).contains("is staged"));
+        walk.secure();
+        let stopped = "The scheduler on s1, s2, s3 was stopped when the session was left.";
+        assert_eq!(progress(walk), stopped);
+        walk.kill_and_resume();
+        assert_eq!(progress(walk), stopped);
+        walk.reach(text, "put-back");
+        assert!(!progress(walk).contains("left"), "{}", progress(walk));
+    });
+}
+
+#[test]
 fn a_host_that_does_not_answer_is_not_called_safe() {
     at_the_commit(OWN_HOLD, |walk, _| {
         power_off(&mut walk.sim.world, 1);
