@@ -81,8 +81,18 @@ fn is_harmless(option: &str) -> bool {
             value.starts_with(|first: char| first.is_ascii_digit())
                 && !DISTURBING_NAMES.iter().any(|word| name.contains(word))
         }
-        None => !DISTURBING.iter().any(|start| option.starts_with(start)),
+        None => has_bad_size(option) || !DISTURBING.iter().any(|start| option.starts_with(start)),
     }
+}
+
+/// True for an option such as `-Xmx3gb`. It takes no memory, because Java ends at it.
+fn has_bad_size(option: &str) -> bool {
+    let size = (["-Xmx", "-Xms", "-Xmn"].iter()).find_map(|name| option.strip_prefix(name));
+    size.is_some_and(|size| {
+        let unit = size.trim_start_matches(|char: char| char.is_ascii_digit());
+        let is_size = unit.len() < size.len() && (unit.len() < 2 || unit.starts_with(['x', 'X']));
+        !is_size && !size.contains(['$', '%'])
+    })
 }
 
 /// Splits the value of a variable with options, as the launcher does.
@@ -197,7 +207,9 @@ impl FlagAnswer {
             line.is_empty() || line.starts_with("Picked up") || line.contains("warning")
         };
         let line = lines.find(|line| !is_remark(line)).unwrap_or_default();
-        if output.contains("Could not create the Java Virtual Machine") && line.contains("option") {
+        if output.contains("Could not create the Java Virtual Machine")
+            && (line.contains("option") || line.starts_with("Invalid"))
+        {
             return Self::Refused(line.to_owned());
         }
         Self::Silent(line.to_owned())
@@ -264,6 +276,22 @@ mod tests {
                 "JAVA_HOME=/jdk",
                 "JAVA_OPTS=-XX:+UseConcMarkSweepGC -XX:MaxPermSize=256m -server"
             ]
+        );
+    }
+
+    #[test]
+    fn java_gets_a_size_only_if_it_would_refuse_it() {
+        for option in ["-Xmx3gb", "-Xms1.5g", "-Xmx", "-Xmng"] {
+            assert!(is_harmless(option), "{option}");
+        }
+        for option in ["-Xmx3g", "-Xms4096", "-Xmx0x10g", "-Xmx${HEAP}", "-Xmixed"] {
+            assert!(!is_harmless(option), "{option}");
+        }
+        let error = "Invalid maximum heap size: -Xmx3gb";
+        let output = format!("{error}\nError: Could not create the Java Virtual Machine.\n");
+        assert_eq!(
+            FlagAnswer::read(&output, &[]),
+            FlagAnswer::Refused(error.to_owned())
         );
     }
 

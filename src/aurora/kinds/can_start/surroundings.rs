@@ -12,7 +12,7 @@ const ADDRESS: &str = "LIBPROCESS_IP";
 const ADVERTISED: &str = "LIBPROCESS_ADVERTISE_IP";
 const LIBRARY_VARIABLES: [&str; 2] = ["MESOS_NATIVE_JAVA_LIBRARY", "MESOS_NATIVE_LIBRARY"];
 const LIBRARY_PATH: &str = "-Djava.library.path=";
-/// Where the builds of Java look for a library by themselves, and where Mesos installs it.
+/// Java's default library paths, and the directory in which Mesos installs its library.
 const USUAL_PLACES: &str = "/usr/lib:/usr/lib64:/lib:/lib64:/usr/local/lib:/usr/lib/jni:/usr/java/packages/lib:\
     /usr/lib/x86_64-linux-gnu:/usr/lib/aarch64-linux-gnu";
 
@@ -53,9 +53,17 @@ pub(super) async fn check(scheduler: &Scheduler<'_>, facts: &HostFacts, findings
 }
 
 fn check_address(facts: &HostFacts, file: &str, findings: &mut Findings) {
-    let given = facts
-        .variable(ADDRESS)
-        .and_then(|text| text.parse::<Ipv4Addr>().ok());
+    let way_on = format!(
+        "Set {ADDRESS} in {file} to the address at which the other schedulers reach this host"
+    );
+    let written = facts.variable(ADDRESS);
+    let given = written.and_then(|text| text.parse::<Ipv4Addr>().ok());
+    // Other text may be a variable that only the service manager can fill in.
+    if let Some(text) = written.filter(|text| text.trim() != *text) {
+        return findings.faults.push(format!(
+            "{ADDRESS} is {text:?}, and libmesos refuses an address with a blank. {way_on}"
+        ));
+    }
     let (address, source) = match (given, &facts.own_name) {
         (Some(address), _) if !address.is_unspecified() => (address, ADDRESS.to_owned()),
         (_, Some((name, address))) if facts.knows_address => {
@@ -63,9 +71,6 @@ fn check_address(facts: &HostFacts, file: &str, findings: &mut Findings) {
         }
         _ => return,
     };
-    let way_on = format!(
-        "Set {ADDRESS} in {file} to the address at which the other schedulers reach this host"
-    );
     if given == Some(address)
         && !address.is_loopback()
         && !facts.addresses.is_empty()
@@ -146,6 +151,7 @@ mod tests {
             (&[(ADDRESS, "0.0.0.0")], true, false, true),
             (&[(ADDRESS, "10.70.0.21")], true, false, false),
             (&[(ADDRESS, "10.70.0.42")], false, true, false),
+            (&[(ADDRESS, "10.70.0.21 ")], true, true, false),
             (&[(ADDRESS, "127.0.0.1")], false, false, true),
             (&[(ADVERTISED, "192.0.2.1")], true, false, false),
         ] {
