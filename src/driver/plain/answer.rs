@@ -487,7 +487,13 @@ fn choose_remedy(state: &State, line: &str, now: Stamp) -> ParsedInput {
             ))
         }
         RemedyAction::Retry(_) if let Some(phrase) = phrase_to_repeat(state, step) => match text {
-            "" => ask("This step has to be confirmed again.".to_owned(), &phrase),
+            "" => {
+                let boxes = crate::output::prefixed(" ", state.describe_boxes_of_phrase(step));
+                ask(
+                    format!("This step has to be confirmed again.{boxes}"),
+                    &phrase,
+                )
+            }
             _ => run_step(state, step.clone(), Some(text.to_owned())),
         },
         RemedyAction::Retry(_) => {

@@ -3,7 +3,7 @@
 use crate::{RenderContext, State, StepState, StepStatus, state::SessionLifecycle};
 use runbook::{
     kind::Kind,
-    model::{ChecklistItem, Input, InputId, InputKind, Step},
+    model::{ChecklistItem, Input, InputId, InputKind, Step, StepId},
     template,
 };
 
@@ -85,6 +85,25 @@ impl State {
         model.checklist.iter().filter(move |item| {
             RenderContext::local(self).applies_if_known(item.when.as_ref()) != Some(false)
         })
+    }
+
+    /// The boxes that an answers file has left open in a step that has begun. A person ticks them by typing its phrase again.
+    pub fn boxes_of_phrase(&self, id: &StepId) -> Vec<&ChecklistItem> {
+        let step = self.step(id).filter(|step| step.needs_phrase_again());
+        let Some((step, model)) = step.zip(self.runbook_step(id)) else {
+            return Vec::new();
+        };
+        let open = self.checklist(model);
+        open.filter(|item| !step.ticked.contains(&item.id))
+            .collect()
+    }
+
+    /// Says what the phrase confirms besides the step.
+    pub fn describe_boxes_of_phrase(&self, id: &StepId) -> Option<String> {
+        let context = RenderContext::local(self);
+        let boxes = self.boxes_of_phrase(id).into_iter();
+        let texts: Vec<_> = boxes.map(|item| context.display(&item.text)).collect();
+        (!texts.is_empty()).then(|| format!("The phrase also confirms: {}", texts.join(" ")))
     }
 
     /// Returns the current questions of a step: its own questions, and secrets that it needs again.

@@ -318,6 +318,10 @@ impl DecisionDraft<'_> {
         }
         if !unattended {
             self.withdraw_limits()?;
+            let boxes = self.state.boxes_of_phrase(id).into_iter();
+            for item in boxes.map(|item| item.id.clone()).collect::<Vec<_>>() {
+                self.tick(id, &item, true)?;
+            }
         }
         let hosts = self.pending_hosts(model)?;
         if model.confirm != Confirm::None {

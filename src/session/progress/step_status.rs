@@ -244,7 +244,7 @@ pub(crate) fn not_ready_reasons(state: &State, step: &StepState, model: &Step) -
     not_ready_for(state, step, model, false)
 }
 
-/// An answers file needs no box that is only for a person.
+/// An answers file needs no box that is only for a person. For such a box later on, see [`State::boxes_of_phrase`].
 pub(crate) fn not_ready_for(
     state: &State,
     step: &StepState,
@@ -265,9 +265,10 @@ pub(crate) fn not_ready_for(
     }));
     missing.extend(state.why_later_step_cannot_run(model));
     missing.extend(state.why_last_host_is_unknown(model));
+    let skips_own_boxes = is_unattended || step.needs_phrase_again();
     let unticked = state
         .checklist(model)
-        .filter(|item| !(step.ticked.contains(&item.id) || is_unattended && item.in_person))
+        .filter(|item| !(step.ticked.contains(&item.id) || skips_own_boxes && item.in_person))
         .count();
     if unticked > 0 {
         missing.push(match unticked {

@@ -66,7 +66,10 @@ impl DialogContent for Run {
         .to_owned()
     }
 
-    fn show_fields(&self, _: Scene<'_>, footer: &mut DialogFooter) {
+    fn show_fields(&self, scene: Scene<'_>, footer: &mut DialogFooter) {
+        if let Some(boxes) = scene.state().describe_boxes_of_phrase(&self.step) {
+            footer.doc.warning("! ", &boxes);
+        }
         if let Some((phrase, editor)) = &self.phrase {
             const LABEL: &str = "type to confirm: ";
             // A phrase is easier to copy from one line.

@@ -13,10 +13,13 @@ use crate::session::{
 use driver::{
     exit::Exit,
     headless::{AnswersDriver, DriverMove, load_answers},
+    plain::{ParsedInput, current_question, parse_line},
 };
 use practice::Scenario;
+use ratatui::crossterm::event::KeyCode;
 use runbook::Mode;
 use session::{Command, Event};
+use ui::ScriptedWizard;
 
 pub const HEALTHY: [Option<ModelContent>; 3] = [Some(Original); 3];
 pub const SURVIVOR: [Option<ModelContent>; 3] = [Some(Original), None, None];
@@ -192,6 +195,39 @@ fn the_last_guard_of_each_route_compares_the_limit_again() {
             walk.end_with(&text, Exit::Done);
         });
     }
+}
+
+#[test]
+fn a_person_can_commit_after_the_limit_has_ended_a_run() {
+    story([None; 3], |walk| {
+        let text = answers(Scenario::WipedLog);
+        walk.reach(&text, "choose-backup");
+        let low = text.replace("kills_at_most: 7", "kills_at_most: 2");
+        walk.end_with(&low, Exit::MissingAnswer);
+        walk.kill_and_resume();
+        walk.wait_for_the_watch();
+        let boxes = "The phrase also confirms: The owners have been told.";
+        let mut wizard = ScriptedWizard::default();
+        wizard.press(walk, &[KeyCode::Enter]);
+        assert!(
+            wizard.screen(walk).contains(boxes),
+            "{}",
+            wizard.screen(walk)
+        );
+        let line = |walk: &Simulation<'_>, line| {
+            let (state, now) = (&walk.sim.state, walk.sim.now);
+            parse_line(state, current_question(state, now).as_ref(), line, now)
+        };
+        assert!(matches!(line(walk, "1"), ParsedInput::Prompt(text) if text.contains(boxes)));
+        let ParsedInput::Send(commands) = line(walk, "1 overwrite west and kill 7 tasks") else {
+            panic!("line mode takes no phrase");
+        };
+        assert!(commands.iter().all(|command| walk.send_command(command)));
+        let commit = walk.sim.state.step(&"commit".into()).unwrap();
+        assert!(commit.ticked.contains(&"list-sent".into()));
+        walk.end_with(&text, Exit::Done);
+        assert_eq!(walk.sim.world.commits.len(), 1);
+    });
 }
 
 #[test]

@@ -5,7 +5,9 @@ use std::{path::PathBuf, time::Duration};
 
 use super::{
     cluster_checks::{Before, leader},
-    rig::{RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers, answers_text, get, wait_for},
+    rig::{
+        RECOVERY_TIMEOUT, Ran, Rig, SHORT, answers, answers_text, get, wait_for, without_commit,
+    },
 };
 use crate::screen::{Terminal, program};
 use engine::{
@@ -228,8 +230,7 @@ fn dead_host_returns_with_its_old_log_and_the_restore_survives() {
 #[ignore = "long"]
 fn last_page_shows_a_host_that_returns_after_the_end() {
     let rig = Rig::up(Scenario::DeadHost, 3);
-    let asked = answers_text(Scenario::DeadHost)
-        .replace("start-normal: start practice", "start-normal: do not");
+    let asked = without_commit(&answers_text(Scenario::DeadHost));
     rig.start_recovery(&rig.file("asked.yaml", &asked))
         .wait(RECOVERY_TIMEOUT)
         .expect(4);
