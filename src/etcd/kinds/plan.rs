@@ -408,7 +408,7 @@ impl Choice {
             .filter(|(one, _)| is_same(one))
             .min_by_key(|(one, _)| !is_named(one))
             .unzip();
-        // Whoever has named an uncompared file has accepted the loss of every later change. Their names are no news.
+        // Naming a file that could not be compared accepts the loss of all later changes, also once they are known.
         let accepts_all = self.lost.is_none() && !self.is_best && !self.is_replay;
         let new_loss = || self.exceeded_by(judged.filter(|_| !accepts_all)?);
         let (next, why) = match (same, now.iter().find(|one| one.is_best)) {

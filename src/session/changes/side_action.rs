@@ -1,5 +1,5 @@
-//! Actions beside the steps, one at a time on each host: the offer of a waiting step, a start block, or the stop of a service
-//! that must not run: somebody has started it, its excluded host is back, a watch has failed, or the engineer leaves.
+//! Actions beside the steps, one at a time on each host: the offer of a waiting step, a start block, or a stop.
+//! A service is stopped if somebody has started it, its excluded host is back, a watch has failed, or the engineer leaves.
 //!
 //! The cleanup starts the services of included hosts, and the repairs of an excluded host end with its start. So this
 //! stop has no undo. If its result is lost, the checks that asked for it still tell whether the service runs.

@@ -217,7 +217,7 @@ impl State {
             more.push(remedy(
                 RemedyAction::UndoneByHand(entry.id),
                 "It is undone",
-                "say how you know; the abort goes on",
+                "say how you know; the clean-up goes on",
             ));
         }
         more.push(remedy(

@@ -21,7 +21,7 @@ use super::{
 use crate::flags::{Flag, Flags};
 
 const PROBE_SCRIPT: &str = include_str!("evaluated_flags.sh");
-/// What a service manager gives a service that has no `PATH` of its own.
+/// The default `PATH` of a service.
 pub const SERVICE_PATH: &str = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Runs the script with the environment that a service manager gives. `SYSTEMCTL_SKIP_REDIRECT` keeps an init script
 /// from passing the call on to systemd.

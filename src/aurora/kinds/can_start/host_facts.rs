@@ -1,5 +1,4 @@
-//! What the next start finds on its host: the program, its variables, the addresses, and what has changed under the running
-//! scheduler.
+//! What the next start finds on its host: the program, its variables, the addresses, and the files that were replaced.
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
