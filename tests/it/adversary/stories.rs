@@ -219,10 +219,12 @@ fn a_person_can_commit_after_the_limit_has_ended_a_run() {
             parse_line(state, current_question(state, now).as_ref(), line, now)
         };
         assert!(matches!(line(walk, "1"), ParsedInput::Prompt(text) if text.contains(boxes)));
-        let ParsedInput::Send(commands) = line(walk, "1 overwrite west and kill 7 tasks") else {
+        let ParsedInput::Send(commands) = line(walk, "1 overwrite west and kill 4 tasks") else {
             panic!("line mode takes no phrase");
         };
-        assert!(commands.iter().all(|command| walk.send_command(command)));
+        for command in &commands {
+            walk.try_command(command).unwrap();
+        }
         let commit = walk.sim.state.step(&"commit".into()).unwrap();
         assert!(commit.ticked.contains(&"list-sent".into()));
         walk.end_with(&text, Exit::Done);
