@@ -53,7 +53,7 @@ fn block(block: &ReportBlock, indent: &str) -> Option<String> {
                 let gap = only_if(!entry.when.is_empty(), " ");
                 format!(
                     "- {}{gap}{}\n{}",
-                    entry.when,
+                    inline(&entry.when),
                     line(&entry.what),
                     blocks(&entry.details, "  ")
                 )

@@ -456,6 +456,23 @@ fn a_takeover_note_does_not_shorten_the_unattended_time() {
 
 /// Texts from hosts and users never become markup, and the file loads no other file.
 #[test]
+fn a_name_in_the_markdown_report_stays_text() {
+    let (mut records, _) = golden();
+    let Event::Opened(opened) = &mut records[0].event else {
+        panic!("it begins with another event");
+    };
+    opened.operator = "<img src=x>".to_owned();
+    opened.machine = "[desk](y)".to_owned();
+    let page = markdown(&build_report(&records, &fold(&records)));
+    let prose = page.split("```").step_by(2).collect::<String>();
+    assert!(prose.contains(r"\<img src=x\>"), "{prose}");
+    assert!(
+        !prose.contains("<img src=x>") && !prose.contains("[desk]"),
+        "{prose}"
+    );
+}
+
+#[test]
 fn the_html_report_is_escaped_and_self_contained() {
     let (records, state) = golden();
     let page = html(&build_report(&records, &state));
