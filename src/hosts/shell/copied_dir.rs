@@ -173,9 +173,9 @@ fn copy_script(path: &str, key: &str) -> String {
         "q={path}\nif ! [ -d \"$q\" ]; then [ -e \"$q\" ] && exit 4; a=${{q%/*}}; [ -d \"${{a:-/}}\" ] || exit 3; \
          ls -d -- \"$q\" > /dev/null; exit 1; fi\n\
          [ -r \"$q\" ] && [ -x \"$q\" ] || {{ ls -- \"$q\" > /dev/null; exit 1; }}\n\
-         k=$(du -sk -- \"$q\" 2> /dev/null | cut -f 1); s=$((${{k:-0}} * 1024))\n\
-         if [ \"$s\" -gt {most} ]; then echo \"$s\"; exit 5; fi\n\
-         cd -- \"$q\" || exit 1\n( {names} ) || exit {LISTING_FAILED}\nprintf '%s\\n' {key}\n\
+         cd -- \"$q\" || exit 1\ns=0\n\
+         for k in $(stat -c %s -- * .[!.]* 2> /dev/null); do s=$((s + k)); done\n\
+         if [ \"$s\" -gt {BYTES_MAX} ]; then echo \"$s\"; exit 5; fi\n( {names} ) || exit {LISTING_FAILED}\nprintf '%s\\n' {key}\n\
          for f in * .*; do if [ \"$f\" = {LOCK} ] || [ -L \"$f\" ] || ! [ -f \"$f\" ]; then continue; fi\n\
          printf '%s\\0' \"$f\"; head -c {most} < \"./$f\" 2> /dev/null; printf '\\n{key}%s\\n' \"$?\"; done\n\
          printf '\\0'; ( {names} ); printf '\\n{key}%s\\n' \"$?\"",
@@ -239,9 +239,12 @@ fn parse_contents(mut rest: &[u8], key: &str) -> Option<Contents> {
         let (content, after) = split_once(after, format!("\n{key}"))?;
         let (code, after) = split_once(after, "\n")?;
         rest = after;
-        let content = (code == b"0")
-            .then(|| content.to_vec())
-            .ok_or(DirError::Denied);
+        let content = match code {
+            // It has grown since it was measured, and only its beginning was sent.
+            _ if content.len() > BYTES_MAX => Err(DirError::Changed),
+            b"0" => Ok(content.to_vec()),
+            _ => Err(DirError::Denied),
+        };
         files.insert(String::from_utf8_lossy(name).into_owned(), content);
     }
     Some(files)

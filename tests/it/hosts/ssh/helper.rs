@@ -207,7 +207,9 @@ async fn a_log_too_large_to_copy_is_read_on_the_host() {
     let dir = write_recorded(&rig, "replicated-log/small-healthy");
     let kind = json!({ "replica": { "path": dir } });
     let small = run_check(&here, &kind).await;
-    fs::write(dir.join("LOG.old"), vec![0; LARGE_BYTES]).unwrap();
+    // It takes no space on the disk.
+    let sparse = fs::File::create(dir.join("LOG.old")).unwrap();
+    sparse.set_len(LARGE_BYTES as u64).unwrap();
     let unknown = run_check(&here, &kind).await;
     let told = format!("{} {:?}", unknown.seen, unknown.details);
     assert!(
