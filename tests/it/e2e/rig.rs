@@ -345,7 +345,10 @@ impl Rig {
 
     /// Starts the program.
     pub fn start(&self, args: &[&str]) -> Running {
-        self.start_with(Command::new(crate::binary()), args)
+        // Under `nohup`, the program would inherit an ignored SIGHUP.
+        let mut command = Command::new("env");
+        command.args(["--default-signal=HUP", crate::binary()]);
+        self.start_with(command, args)
     }
 
     /// Starts a command that runs the program.
