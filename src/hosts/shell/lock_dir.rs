@@ -89,7 +89,11 @@ pub(super) async fn release(host: &ShellHost, lock_dir: &LockDir) -> Result<bool
 pub(super) async fn append(host: &ShellHost, path: &str, at: u64, bytes: &[u8]) -> Result<()> {
     let script = call(
         include_str!("scripts/append.sh"),
-        &[&quote_path(path)?, &at.to_string()],
+        &[
+            &quote_path(path)?,
+            &at.to_string(),
+            &bytes.len().to_string(),
+        ],
     );
     let operation = Operation::short("write", path);
     host.change_with_input(&script, operation, ScriptInput::Bytes(bytes))

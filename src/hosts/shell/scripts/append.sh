@@ -1,16 +1,19 @@
 #!/bin/sh
-# append.sh FILE LENGTH: appends the input to a file that has this length.
+# append.sh FILE LENGTH COUNT: appends COUNT bytes of input to a file that has this length. With 0, only its time changes.
 # If somebody renames its directory meanwhile, the file counts as missing.
 . ./files.sh
 
 tool stat
 regular "$1"
-identity=$(stat -c '%d %i' -- "$1") || exit 1
-[ "$(size "$1")" = "$2" ] || exit "$EXIT_CHANGED"
-if ! complaint=$( (cat >>"$1") 2>&1); then
-  regular "$1"
-  fail "$complaint"
+length=$(stat -L -c %s -- "$1") || exit 1
+[ "$length" = "$2" ] || exit "$EXIT_CHANGED"
+exec 3>>"$1"
+if [ "$3" = 0 ]; then
+  touch -c -- "$1" || exit 1
+elif ! complaint=$(dd bs=65536 conv=fsync 2>&1 >&3); then
+  # The other lines count the blocks.
+  fail "${complaint%%
+*}"
 fi
-touch -c -- "$1" || exit 1
-sync_file "$1" || exit 1
-[ "$(stat -c '%d %i' -- "$1" 2>/dev/null)" = "$identity" ] || fail 'No such file'
+# shellcheck disable=SC3013 # Every shell on Linux has it.
+[ "$1" -ef /proc/self/fd/3 ] || fail 'No such file'
