@@ -181,8 +181,8 @@ pub struct SshMaster {
     state: Mutex<LinkState>,
     is_silent: AtomicBool,
     pub(super) session_permits: Arc<Semaphore>,
-    /// A shell that has run a script and can run another one. It does not count as a running command.
-    idle_shell: std::sync::Mutex<Option<IdleShell>>,
+    /// Shells that have run a script and can run another one. They do not count as running commands.
+    idle_shells: std::sync::Mutex<Vec<IdleShell>>,
 }
 
 /// A shell that waits for a script.
@@ -262,7 +262,7 @@ impl SshMaster {
             state: Mutex::default(),
             is_silent: AtomicBool::new(false),
             session_permits: Arc::new(Semaphore::new(SESSIONS_MAX)),
-            idle_shell: std::sync::Mutex::default(),
+            idle_shells: std::sync::Mutex::default(),
         }
     }
 
@@ -344,8 +344,8 @@ impl SshMaster {
             else {
                 return session_end;
             };
-            // The idle shell may occupy the last session.
-            let freed = master.idle_shell().take().is_some();
+            // Idle shells may occupy the last sessions.
+            let freed = !std::mem::take(&mut *master.idle_shells()).is_empty();
             let may_open = !freed && delays.len() < SESSION_RETRY_DELAYS_MS.len();
             let current = lock(link).clone();
             let next = match master.next_link(&current, may_open).await {
@@ -369,9 +369,8 @@ impl SshMaster {
         }
     }
 
-    /// Returns the slot of the idle shell.
-    pub(super) fn idle_shell(&self) -> std::sync::MutexGuard<'_, Option<IdleShell>> {
-        lock(&self.idle_shell)
+    pub(super) fn idle_shells(&self) -> std::sync::MutexGuard<'_, Vec<IdleShell>> {
+        lock(&self.idle_shells)
     }
 
     /// Returns the connection after this one, and may open another one after the last.
@@ -672,7 +671,7 @@ impl SshMaster {
 
     /// Closes the connection normally, or kills it.
     pub async fn close(&self) {
-        self.idle_shell().take();
+        self.idle_shells().clear();
         let terminal = self.state.lock().await.terminal_socket.take();
         if let Some(path) = terminal.map(|socket| socket.display().to_string()) {
             let _ = self

@@ -42,6 +42,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// After a script has ended, both outputs are complete within this time, unless the reader is slow.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
+/// Checks and the copy of the journal run side by side.
+const IDLE_SHELLS_MAX: usize = 4;
 /// Buffer size between the connection and the reader.
 const PIPE_BYTES: usize = 64 * 1024;
 
@@ -72,14 +74,12 @@ impl SshTransport {
         })
     }
 
-    /// Removes and returns the idle shell, if it is usable.
+    /// Removes and returns an idle shell that is usable.
     fn take_idle_shell(&self) -> Option<SshSession> {
-        let waiting = self
-            .master
-            .idle_shell()
-            .take_if(|waiting| waiting.sudo == self.sudo)?;
-        let is_same_runtime = waiting.runtime == Handle::current().id();
-        Some(waiting.session).filter(|session| is_same_runtime && session.is_idle())
+        let mut shells = self.master.idle_shells();
+        shells.retain(|shell| shell.runtime == Handle::current().id() && shell.session.is_idle());
+        let at = shells.iter().rposition(|shell| shell.sudo == self.sudo)?;
+        Some(shells.remove(at).session)
     }
 
     /// Follows a script in a session. `to_send` is the script, if the session's shell reads one after the other.
@@ -327,7 +327,11 @@ impl SshScript {
                 stdout,
                 stderr,
             };
-            *master.idle_shell() = Some(IdleShell {
+            let mut shells = master.idle_shells();
+            if shells.len() >= IDLE_SHELLS_MAX {
+                shells.remove(0);
+            }
+            shells.push(IdleShell {
                 sudo,
                 runtime: Handle::current().id(),
                 session,
