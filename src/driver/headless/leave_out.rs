@@ -33,15 +33,12 @@ pub(super) fn hint(state: &State, step: &Step) -> String {
 impl AnswersFile {
     /// Without such a step, every name has to be a host.
     pub fn hosts_to_exclude(&self, state: &State) -> impl Iterator<Item = (&HostName, &String)> {
-        let may_be_outside = state
-            .runbook()
-            .all_steps()
-            .any(|step| step.excludes.is_some());
+        let may_be_outside = || (state.runbook().all_steps()).any(|step| step.excludes.is_some());
         let aborts = self.abort_after.is_some() || state.end_reason().is_some();
         self.leave_out
             .iter()
             .filter(move |(host, _)| match state.inventory().host(host) {
-                None => !may_be_outside,
+                None => !may_be_outside(),
                 // Without `remain`, only an undo can go on without a host.
                 Some(_) => !aborts || state.has_quorum_rule(host) || state.holds_up_undo(host),
             })

@@ -262,7 +262,7 @@ fn exclusion_refusal(state: &State, answers: &AnswersFile) -> Option<String> {
 
 /// The questions for a host that the file answers with one of its dead hosts, although a step has to run there.
 fn answers_of_excluded_hosts(state: &State, answers: &AnswersFile) -> Vec<String> {
-    let inputs = state.runbook().all_inputs().map(|(_, input)| input);
+    let inputs = state.all_inputs().map(|(_, input)| input);
     let for_hosts = inputs.filter(|input| matches!(input.kind, InputKind::Host(_)));
     let problems = for_hosts.filter_map(|input| {
         let host = answers.inputs.get(&input.id)?.trim();

@@ -7,7 +7,7 @@ use runbook::model::{Input, InputKind, Step};
 
 impl State {
     pub fn limits(&self) -> impl Iterator<Item = &Input> {
-        let inputs = self.runbook().all_inputs().map(|(_, input)| input);
+        let inputs = self.all_inputs().map(|(_, input)| input);
         inputs.filter(|input| input.kind == InputKind::Limit)
     }
 

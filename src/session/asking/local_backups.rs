@@ -40,7 +40,7 @@ impl State {
     /// The last question that lists the files of `--backup`, if this step asks it. Earlier ones only make a plan.
     fn final_pick_in(&self, step: &StepId) -> Option<&Input> {
         let context = RenderContext::local(self);
-        let picks = self.runbook().all_inputs().filter(|(_, input)| {
+        let picks = self.all_inputs().filter(|(_, input)| {
             matches!(&input.kind, InputKind::Pick { from, .. }
                 if context.is_written_by(from.as_str(), |facts| facts.reads_local_backups))
         });

@@ -172,12 +172,14 @@ impl State {
     /// Warns if a step starts with an entry of an excluded host, or if the host of an entry in use is excluded.
     pub fn excluded_entry_warnings(&self, event: &Event) -> Vec<String> {
         let context = RenderContext::local(self);
-        let steps = self.steps_with_models().filter(|(step, _)| match event {
-            Event::StepStarted { step: started, .. } => step.id == *started,
-            Event::HostExcluded { .. } => step.started_at.is_some(),
-            _ => false,
-        });
-        let inputs = steps.flat_map(|(_, model)| self.questions_of(model));
+        let steps: Vec<_> = match event {
+            Event::StepStarted { step, .. } => self.runbook_step(step).into_iter().collect(),
+            Event::HostExcluded { .. } => (self.steps_with_models())
+                .filter_map(|(step, model)| step.started_at.map(|_| model))
+                .collect(),
+            _ => return Vec::new(),
+        };
+        let inputs = steps.into_iter().flat_map(|model| self.questions_of(model));
         let warnings = inputs.filter_map(|input| {
             let RecordedAnswer::Picked { entry, .. } = context.answer(input)? else {
                 return None;

@@ -113,7 +113,7 @@ impl State {
 
     /// The answer to an earlier question that offers the preview of this one's list.
     pub(super) fn earlier_answer(&self, later: &Input) -> Option<&str> {
-        let inputs = self.runbook().all_inputs().map(|(_, input)| input);
+        let inputs = self.all_inputs().map(|(_, input)| input);
         let mut earlier = inputs.filter(|input| is_preview_of(input, later));
         earlier.find_map(|input| match self.answers.get(&input.id)? {
             RecordedAnswer::Picked { value, .. } => Some(value.as_str()),
@@ -123,7 +123,7 @@ impl State {
 
     /// The later question for which this one chooses.
     pub(super) fn later_question(&self, earlier: &Input) -> Option<&Input> {
-        let mut inputs = self.runbook().all_inputs().map(|(_, input)| input);
+        let mut inputs = self.all_inputs().map(|(_, input)| input);
         inputs.find(|later| is_preview_of(earlier, later))
     }
 

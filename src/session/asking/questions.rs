@@ -121,8 +121,7 @@ impl State {
         let has_begun = self
             .step(&model.id)
             .is_some_and(|step| step.status == StepStatus::Active);
-        self.runbook()
-            .all_inputs()
+        self.all_inputs()
             .filter(move |(step, input)| {
                 input.kind == InputKind::Secret
                     && (has_begun || step.is_none_or(|step| step.id != model.id))
@@ -136,7 +135,7 @@ impl State {
 
     /// Secrets that a step uses. If the step fails, one of them may be wrong.
     pub fn used_secrets<'a>(&'a self, model: &'a Step) -> impl Iterator<Item = &'a Input> {
-        let inputs = self.runbook().all_inputs().map(|(_, input)| input);
+        let inputs = self.all_inputs().map(|(_, input)| input);
         inputs.filter(|input| {
             input.kind == InputKind::Secret
                 && self.answers.contains_key(&input.id)

@@ -447,15 +447,18 @@ impl State {
             .passed_point_of_no_return()
             .and_then(|model| self.position(&model.id))
             .map_or(0, |at| at + 1);
-        let steps = self.all_steps().take(current + 1).skip(from);
-        steps.filter_map(|step| self.host_mismatch(step)).collect()
+        let steps = self.steps_with_models().take(current + 1).skip(from);
+        steps
+            .filter_map(|(step, model)| self.host_mismatch(step, model))
+            .collect()
     }
 
-    fn host_mismatch(&self, step: &StepState) -> Option<(StepId, HostName, HostName)> {
-        let [row] = step.rows.as_slice() else {
-            return None;
-        };
-        let Target::Host(text) = &self.runbook_step(&step.id)?.on else {
+    fn host_mismatch(
+        &self,
+        step: &StepState,
+        model: &Step,
+    ) -> Option<(StepId, HostName, HostName)> {
+        let (Target::Host(text), [row]) = (&model.on, step.rows.as_slice()) else {
             return None;
         };
         if !step.is_active_or_done() || !self.may_still_run(step) {

@@ -18,7 +18,8 @@ use runbook::{
     inventory::{Inventory, Reach},
     kind::Kind,
     model::{
-        Danger, Gate, HostName, InputId, ItemId, Phase, Register, Runbook, Step, StepId, UndoPolicy,
+        Danger, Gate, HostName, Input, InputId, ItemId, Phase, Register, Runbook, Step, StepId,
+        UndoPolicy,
     },
 };
 
@@ -36,6 +37,8 @@ pub struct SessionDefinition {
     pub(super) step_positions: HashMap<StepId, usize, FixedState>,
     /// The position of each step in the runbook: phase, and step in the phase.
     pub(super) phase_positions: Vec<(usize, usize)>,
+    /// The positions of the steps that ask something.
+    pub(super) steps_with_inputs: Vec<usize>,
     /// The steps that the session has added to the groups that go host by host.
     pub(super) looks: BTreeMap<StepId, crate::hosts::other_hosts::Look>,
 }
@@ -414,6 +417,14 @@ impl State {
             .map_or(id.as_str(), |model| &model.title)
     }
 
+    /// As [`Runbook::all_inputs`], without a look at every step.
+    pub fn all_inputs(&self) -> impl Iterator<Item = (Option<&Step>, &Input)> {
+        let first = self.runbook().inputs.iter().map(|input| (None, input));
+        let steps = self.session.steps_with_inputs.iter();
+        let steps = steps.filter_map(|at| Some(self.phase_and_step_at(*at)?.1));
+        first.chain(steps.flat_map(|step| step.inputs.iter().map(move |input| (Some(step), input))))
+    }
+
     /// Returns the row of a host in a step.
     pub fn row(&self, step: &StepId, host: &HostName) -> Option<&StepRow> {
         self.step(step)?.row(host)
@@ -440,7 +451,7 @@ impl State {
     }
 
     /// Returns the step of the runbook at this position, with its phase.
-    pub(super) fn phase_and_step_at(&self, position: usize) -> Option<(&Phase, &Step)> {
+    pub fn phase_and_step_at(&self, position: usize) -> Option<(&Phase, &Step)> {
         let &(phase, step) = self.session.phase_positions.get(position)?;
         let phase = self.session.runbook.phases.get(phase)?;
         Some((phase, phase.steps.get(step)?))
@@ -448,11 +459,11 @@ impl State {
 
     /// The current step: the first one that is not over.
     pub fn current_step(&self) -> Option<&StepState> {
-        self.all_steps().find(|step| !step.is_closed())
+        self.steps.get(self.current_position()?).map(AsRef::as_ref)
     }
 
     /// The position of the current step.
-    pub(super) fn current_position(&self) -> Option<usize> {
+    pub fn current_position(&self) -> Option<usize> {
         self.steps.iter().position(|step| !step.is_closed())
     }
 

@@ -63,6 +63,12 @@ fn is_listed(step: &Step, ids: &[String]) -> bool {
 /// The programs that steps need on a host, each with the first step that needs it. Programs that an earlier step may
 /// install are not included.
 pub fn needed_programs(state: &State, host: &HostName, steps: &[&Step]) -> Vec<NeededProgram> {
+    if steps
+        .iter()
+        .all(|step| conditional_kinds(step).next().is_none())
+    {
+        return Vec::new();
+    }
     let state = &state.foreseen(Later::Unknown);
     let steps: Vec<_> = steps
         .iter()

@@ -154,8 +154,9 @@ impl State {
     /// A step that starts again finds its values anew.
     pub(crate) fn forget_entered_values(&mut self, id: &StepId) {
         let runbook = self.session.runbook.clone();
-        let model = runbook.all_steps().find(|model| &model.id == id);
-        if let Some(model) = model.filter(|_| !self.entered_values.is_empty()) {
+        if !self.entered_values.is_empty()
+            && let Some(model) = runbook.step(id)
+        {
             Arc::make_mut(&mut self.entered_values).retain(|(name, _), _| {
                 !name
                     .split('.')

@@ -34,83 +34,72 @@ pub struct Item<'a> {
 }
 
 type Part<'a> = (&'a StepState, (&'a Phase, &'a Step));
-/// The title of an item, the position of its first step, and its condition.
-type Declared<'a> = (&'a str, usize, Option<&'a Condition>);
+
+/// An item as the runbook has it.
+struct Declared<'a> {
+    title: &'a str,
+    steps: Range<usize>,
+    when: Option<&'a Condition>,
+    unless: Option<&'a Condition>,
+}
 
 pub fn sections(state: &State, now: Stamp) -> Vec<Section<'_>> {
-    let parts: Vec<Part<'_>> = state
-        .steps
-        .iter()
-        .map(AsRef::as_ref)
-        .zip(state.runbook().steps_with_phases())
-        .collect();
-    let declared = declared_sections(state);
-    let all = declared.iter().flat_map(|(_, items)| items);
-    let mut starts: Vec<usize> = all.clone().map(|(_, start, _)| *start).collect();
-    starts.sort_unstable();
-    let range = |start: usize| {
-        start
-            ..starts
-                .get(starts.partition_point(|other| *other <= start))
-                .copied()
-                .unwrap_or(parts.len())
+    let mut sections = sections_at(state, now, 0..state.steps.len());
+    mark_end_of_undo(state, &mut sections);
+    sections
+}
+
+/// Only the items that have a step at one of these positions.
+pub fn sections_at(state: &State, now: Stamp, window: Range<usize>) -> Vec<Section<'_>> {
+    let has_outline = !state.runbook().outline.is_empty();
+    let declared = if has_outline {
+        items_of_outline(state)
+    } else {
+        items_of_steps(state, window.clone())
     };
-    let own = |start| parts.get(range(start)).unwrap_or_default();
+    let own = |item: &Declared<'_>| parts(state, item.steps.clone());
     let applies =
         |when: Option<&Condition>| RenderContext::local(state).applies_if_known(when) == Some(true);
-    let ending_branch = all
-        .filter(|(_, start, when)| {
-            when.is_some()
-                && !state.runbook().outline.is_empty()
-                && applies(*when)
-                && own(*start)
-                    .iter()
-                    .any(|(step, (_, model))| model.ends.is_some() && !step.is_closed())
+    let ending_branch = (declared.iter().flat_map(|(_, items)| items))
+        .filter(|item| {
+            has_outline
+                && item.when.is_some()
+                && applies(item.when)
+                && own(item).any(|(step, (_, model))| model.ends.is_some() && !step.is_closed())
         })
-        .map(|(_, start, _)| *start)
+        .map(|item| item.steps.start)
         .min();
-    let is_listed = |&&(_, start, when): &&Declared<'_>| {
-        let mut needed = own(start).iter().filter(|(step, _)| was_needed(step));
-        let mut items = state
-            .runbook()
-            .outline
-            .iter()
-            .flat_map(|section| &section.items);
-        let unless = items
-            .find(|item| {
-                parts
-                    .get(start)
-                    .is_some_and(|(step, _)| step.id == item.from)
-            })
-            .and_then(|item| item.unless.as_ref());
-        if unless.is_some() && applies(unless) {
+    let is_listed = |item: &&Declared<'_>| {
+        let mut needed = own(item).filter(|(step, _)| was_needed(step));
+        if item.unless.is_some() && applies(item.unless) {
             return needed.any(|(step, _)| step.has_acted() || step.status == StepStatus::Ready);
         }
         let is_cut_off = state.end_reason().is_some()
-            || unless.is_none() && ending_branch.is_some_and(|branch| branch < start);
+            || item.unless.is_none() && ending_branch.is_some_and(|at| at < item.steps.start);
         needed.any(|(step, (phase, model))| {
             step.status != StepStatus::Locked
-                || applies(when) && !state.is_off_route(model) && (phase.always || !is_cut_off)
+                || applies(item.when) && !state.is_off_route(model) && (phase.always || !is_cut_off)
         })
     };
     let listed = declared.iter().map(|(title, items)| Section {
         title,
         items: items
             .iter()
+            .filter(|item| item.steps.start < window.end && window.start < item.steps.end)
             .filter(is_listed)
-            .filter_map(|&(title, start, _)| item(state, now, title, range(start), own(start)))
+            .filter_map(|declared| item(state, now, declared.title, declared.steps.clone()))
             .collect(),
         is_cut_off: is_aborted(state)
-            && (items.iter().flat_map(|(_, start, _)| own(*start)))
-                .any(|(step, _)| step.is_cut_off),
+            && items.iter().flat_map(own).any(|(step, _)| step.is_cut_off),
     });
     // An outline always shows the same phases, also one that a branch leaves out.
-    let has_outline = !state.runbook().outline.is_empty();
-    let mut sections: Vec<_> = listed
+    listed
         .filter(|section| has_outline || !section.items.is_empty())
-        .collect();
-    mark_end_of_undo(state, &parts, &mut sections);
-    sections
+        .collect()
+}
+
+fn parts(state: &State, positions: Range<usize>) -> impl Iterator<Item = Part<'_>> {
+    positions.filter_map(|at| Some((state.steps.get(at)?.as_ref(), state.phase_and_step_at(at)?)))
 }
 
 impl Section<'_> {
@@ -141,24 +130,40 @@ impl Section<'_> {
     }
 }
 
-fn declared_sections(state: &State) -> Vec<(&str, Vec<Declared<'_>>)> {
-    let runbook = state.runbook();
-    if runbook.outline.is_empty() {
-        let phases = runbook.phases.iter().map(|phase| {
-            let steps = phase.steps.iter().filter_map(|step| {
-                Some((&*step.title, state.position(&step.id)?, step.when.as_ref()))
-            });
-            (&*phase.title, steps.collect())
+/// Without an outline, each phase is a section, and each step an item.
+fn items_of_steps(state: &State, positions: Range<usize>) -> Vec<(&str, Vec<Declared<'_>>)> {
+    let steps = positions.filter_map(|at| Some((at, state.phase_and_step_at(at)?)));
+    let steps: Vec<_> = steps.collect();
+    let phases = steps.chunk_by(|(_, (one, _)), (_, (next, _))| std::ptr::eq(*one, *next));
+    let sections = phases.filter_map(|steps| {
+        let items = steps.iter().map(|&(at, (_, step))| Declared {
+            title: &step.title,
+            steps: at..at + 1,
+            when: step.when.as_ref(),
+            unless: None,
         });
-        return phases.collect();
-    }
-    let sections = runbook.outline.iter().map(|section| {
+        let (_, (phase, _)) = steps.first()?;
+        Some((phase.title.as_str(), items.collect()))
+    });
+    sections.collect()
+}
+
+/// An item lasts until the next one begins, in whatever section that is.
+fn items_of_outline(state: &State) -> Vec<(&str, Vec<Declared<'_>>)> {
+    let outline = &state.runbook().outline;
+    let all = outline.iter().flat_map(|section| &section.items);
+    let mut starts: Vec<usize> = all.filter_map(|item| state.position(&item.from)).collect();
+    starts.sort_unstable();
+    let sections = outline.iter().map(|section| {
         let items = section.items.iter().filter_map(|item| {
-            Some((
-                &*item.title,
-                state.position(&item.from)?,
-                item.when.as_ref(),
-            ))
+            let start = state.position(&item.from)?;
+            let end = starts.get(starts.partition_point(|other| *other <= start));
+            Some(Declared {
+                title: &item.title,
+                steps: start..end.copied().unwrap_or(state.steps.len()),
+                when: item.when.as_ref(),
+                unless: item.unless.as_ref(),
+            })
         });
         (&*section.title, items.collect())
     });
@@ -166,7 +171,7 @@ fn declared_sections(state: &State) -> Vec<(&str, Vec<Declared<'_>>)> {
 }
 
 /// On a path without a point of no return, the undo ends where a destructive step becomes permanent.
-fn mark_end_of_undo(state: &State, parts: &[Part<'_>], sections: &mut [Section<'_>]) {
+fn mark_end_of_undo(state: &State, sections: &mut [Section<'_>]) {
     if sections
         .iter()
         .flat_map(|section| &section.items)
@@ -174,14 +179,12 @@ fn mark_end_of_undo(state: &State, parts: &[Part<'_>], sections: &mut [Section<'
     {
         return;
     }
-    let settles = |(step, (_, model)): &Part<'_>| {
+    let settles = |(step, (_, model)): Part<'_>| {
         let mut earlier = model.settles.iter().filter_map(|id| state.runbook_step(id));
         was_needed(step) && earlier.any(|earlier| earlier.danger == Danger::Destroys)
     };
     for item in sections.iter_mut().flat_map(|section| &mut section.items) {
-        item.has_no_undo = parts
-            .get(item.steps.clone())
-            .is_some_and(|own| own.iter().any(settles));
+        item.has_no_undo = parts(state, item.steps.clone()).any(settles);
     }
 }
 
@@ -193,13 +196,8 @@ fn was_needed(step: &StepState) -> bool {
         || !step.earlier_rows.is_empty()
 }
 
-fn item<'a>(
-    state: &State,
-    now: Stamp,
-    title: &'a str,
-    steps: Range<usize>,
-    parts: &[Part<'a>],
-) -> Option<Item<'a>> {
+fn item<'a>(state: &'a State, now: Stamp, title: &'a str, steps: Range<usize>) -> Option<Item<'a>> {
+    let parts: Vec<_> = parts(state, steps.clone()).collect();
     let all = parts.iter().map(|(step, _)| *step);
     let needed = all.clone().filter(|step| was_needed(step));
     let open = all.clone().find(|step| !step.is_closed());
@@ -222,7 +220,7 @@ fn item<'a>(
         }
         (_, Some(Availability::Down)) => StepDisplayStatus::Failed,
         (_, Some(Availability::Unknown)) => StepDisplayStatus::InDoubt,
-        _ => status_of_closed(state, parts),
+        _ => status_of_closed(state, &parts),
     };
     let took_ms =
         (open.is_none() || current.is_some()).then(|| state.step_times.sum_ms(steps.clone(), now));

@@ -19,7 +19,8 @@ use text::{units::Stamp, words::duration};
 
 /// True if the phrase of this step was typed at an earlier one.
 pub fn has_typed_phrase_of(state: &State, model: &Step) -> bool {
-    steps(state).any(|(step, earlier)| step.is_done() && earlier.has_phrase_of(model))
+    matches!(model.confirm, runbook::model::Confirm::Phrase(_))
+        && steps(state).any(|(step, earlier)| step.is_done() && earlier.has_phrase_of(model))
 }
 
 /// The status of a completed step.

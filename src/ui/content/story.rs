@@ -28,6 +28,8 @@ pub struct Story {
     section: Option<String>,
     /// The first steps of the ticked items.
     ticked: BTreeSet<usize>,
+    /// The position of the step that was the current one at the last look.
+    reached: usize,
 }
 
 impl Story {
@@ -53,7 +55,9 @@ impl Story {
 
     /// Adds the items that are over, and the heading of the current one.
     fn tick(&mut self, state: &State, now: Stamp, lines: &mut Vec<String>) {
-        let sections = checklist::sections(state, now);
+        let current = state.current_position().unwrap_or(state.steps.len());
+        let from = std::mem::replace(&mut self.reached, current).min(current);
+        let sections = checklist::sections_at(state, now, from..current + 1);
         let mut items: Vec<(&str, &Item<'_>)> = sections
             .iter()
             .flat_map(|section| section.items.iter().map(|item| (section.title, item)))

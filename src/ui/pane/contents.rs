@@ -177,7 +177,7 @@ fn write_affected(scene: Scene<'_>, doc: &mut Doc, model: &Step, item: Option<&P
 
 /// Until a step has predicted the loss, the chosen answer says most about it.
 fn write_last_choice(state: &State, doc: &mut Doc) -> Option<()> {
-    let inputs = state.runbook().all_inputs().map(|(_, input)| input);
+    let inputs = state.all_inputs().map(|(_, input)| input);
     let plans = inputs.filter(|input| {
         !input.columns.is_empty()
             || input.agreed.is_some()

@@ -1,8 +1,10 @@
 //! The pages after the first: each step with its commands, their results and its checks.
 
+use std::collections::HashMap;
+
 use super::{
     SessionReport,
-    entries::{CheckEntry, CommandEntry, StepTime},
+    entries::{CheckEntry, CommandEntry, ConfirmationEntry, StepTime},
     impact,
     page::{ReportBlock, ReportLine, ReportPage, TimelineItem, Tone, plain, strong},
     sentence::{finding_word, status_word},
@@ -39,8 +41,9 @@ fn write_blocks(report: &SessionReport, page: &mut ReportPage) {
 }
 
 fn write_steps(report: &SessionReport, page: &mut ReportPage) {
-    let mut commands: Vec<_> = report.commands.iter().collect();
-    let mut evidence: Vec<_> = report.evidence.iter().collect();
+    let mut commands = by_step(&report.commands, |entry| &entry.step);
+    let mut evidence = by_step(&report.evidence, |entry| &entry.step);
+    let confirmations = by_step(&report.confirmations, |entry| &entry.step);
     let reached: Vec<_> = report
         .steps
         .iter()
@@ -55,16 +58,22 @@ fn write_steps(report: &SessionReport, page: &mut ReportPage) {
         }
         let entries = steps.iter().map(|step| {
             // If two steps have the same title, the text of both is below the first.
-            let step_commands: Vec<_> = commands
-                .extract_if(.., |entry| entry.step == step.step)
-                .collect();
-            let step_evidence: Vec<_> = evidence
-                .extract_if(.., |entry| entry.step == step.step)
-                .collect();
-            step_entry(report, step, &step_commands, &step_evidence)
+            let title = step.step.as_str();
+            let step_commands = commands.remove(title).unwrap_or_default();
+            let step_evidence = evidence.remove(title).unwrap_or_default();
+            let confirmed = confirmations.get(title).map_or_default(Vec::as_slice);
+            step_entry(report, step, &step_commands, &step_evidence, confirmed)
         });
         page.push(ReportBlock::Timeline(entries.collect()));
     }
+}
+
+fn by_step<T>(entries: &[T], title: fn(&T) -> &String) -> HashMap<&str, Vec<&T>> {
+    let mut groups = HashMap::<_, Vec<_>>::new();
+    for entry in entries {
+        groups.entry(title(entry).as_str()).or_default().push(entry);
+    }
+    groups
 }
 
 fn step_entry(
@@ -72,6 +81,7 @@ fn step_entry(
     step: &StepTime,
     commands: &[&CommandEntry],
     evidence: &[&CheckEntry],
+    confirmations: &[&ConfirmationEntry],
 ) -> TimelineItem {
     let mut lines = Vec::new();
     for rerun in &report.reopened {
@@ -84,11 +94,7 @@ fn step_entry(
     add_checks(evidence, &mut lines);
     let mut below = ReportPage::default();
     below.list(lines);
-    for confirmation in report
-        .confirmations
-        .iter()
-        .filter(|confirmation| confirmation.step == step.step)
-    {
+    for confirmation in confirmations {
         let typed = prefixed(
             ", typing ",
             confirmation

@@ -124,10 +124,8 @@ fn continuation(state: &State, id: &StepId, covers_nothing: &mut bool) -> Option
     let (step, model) = model::step(state, id)?;
     if model.with.is_empty() {
         let this = runbook::model::ConfirmedWith::Step(id.clone());
-        *covers_nothing &= state
-            .runbook()
-            .all_steps()
-            .all(|later| !later.with.contains(&this));
+        let mut steps = state.runbook().all_steps();
+        *covers_nothing = *covers_nothing && steps.all(|later| !later.with.contains(&this));
         return None;
     }
     let verb = match (std::mem::take(covers_nothing), &step.reopen_reason) {
