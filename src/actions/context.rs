@@ -180,7 +180,7 @@ impl<'a> Context<'a> {
                 .any(|host| with_result.contains(&&host.name))
         });
         let mut hosts: Vec<&HostName> = groups
-            .flat_map(|group| &group.hosts)
+            .flat_map(|group| group.hosts.iter())
             .map(|host| &host.name)
             .collect();
         if let Some(writers) = self.earlier_outputs.writers.get(&Register::from(register)) {

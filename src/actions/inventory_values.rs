@@ -306,7 +306,7 @@ fn host_var_path(inventory: &Inventory, host: &HostName, var: &str) -> Option<Do
     if let Some((name, group, entry)) = inventory.host(host) {
         let path = DocPath::root().key("groups").key(name.as_str());
         if entry.vars.contains_key(var) {
-            let index = group.hosts.iter().position(|member| member.name == *host)?;
+            let index = group.hosts.position(host)?;
             return Some(path.key("hosts").index(index).key("vars").key(var));
         }
         if group.vars.contains_key(var) {

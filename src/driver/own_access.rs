@@ -10,7 +10,7 @@ use runbook::inventory::{HelperSource, Inventory, InventoryHost, PasswordSource,
 /// Returns the recorded inventory with the logins of another inventory of the same cluster.
 pub fn from_inventory(recorded: &Inventory, own: &Inventory) -> Inventory {
     let mut groups = recorded.groups.clone();
-    for host in groups.values_mut().flat_map(|group| &mut group.hosts) {
+    for host in groups.values_mut().flat_map(|group| group.hosts.iter_mut()) {
         if let Some(theirs) = counterpart(host, recorded, own).cloned()
             && let Reach::Ssh(reach) = &mut host.reach
         {
@@ -57,7 +57,10 @@ fn counterpart<'a>(
 }
 
 fn ssh_hosts(inventory: &Inventory) -> impl Iterator<Item = (&InventoryHost, &SshReach)> {
-    let hosts = inventory.groups.values().flat_map(|group| &group.hosts);
+    let hosts = inventory
+        .groups
+        .values()
+        .flat_map(|group| group.hosts.iter());
     hosts.filter_map(|host| match &host.reach {
         Reach::Ssh(reach) => Some((host, reach)),
         Reach::Local => None,
@@ -85,7 +88,7 @@ pub fn from_destination(recorded: &Inventory, destination: &str, home: Option<&P
         for host in inventory
             .groups
             .values_mut()
-            .flat_map(|group| &mut group.hosts)
+            .flat_map(|group| group.hosts.iter_mut())
         {
             if let Reach::Ssh(reach) = &mut host.reach {
                 reach.to = format!("{user}{}", split_user(&reach.to).1);

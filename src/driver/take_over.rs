@@ -187,7 +187,7 @@ fn destination_inventory(host: &str) -> Inventory {
     };
     let group = HostGroup {
         vars: BTreeMap::new(),
-        hosts: vec![only],
+        hosts: [only].into_iter().collect(),
     };
     Inventory {
         cluster: host.to_owned(),

@@ -654,7 +654,7 @@ impl<'a> RowContext<'a> {
             .and_then(|inventory| inventory.groups.get(group));
         group
             .into_iter()
-            .flat_map(|group| &group.hosts)
+            .flat_map(|group| group.hosts.iter())
             .map(|host| &host.name)
     }
 
@@ -688,9 +688,16 @@ impl<'a> RowContext<'a> {
     /// Returns the rows of a step, each with the end of its labels. If the hosts are not known yet, there is one row
     /// without a host.
     pub(crate) fn rows_of(self, step: &Step) -> Vec<(Self, String)> {
-        let mut rows = self.rows(&step.on);
-        rows.retain(|(row, _)| row.host.is_none_or(|host| step.may_run_on(host)));
-        rows
+        match step.id.host_of_turn() {
+            Some(host) => vec![self.row_on(&host)],
+            None => self.rows(&step.on),
+        }
+    }
+
+    fn row_on(self, name: &HostName) -> (Self, String) {
+        let known = self.inventory.and_then(|inventory| inventory.host(name));
+        let host = known.map(|(_, _, host)| &host.name);
+        (Self { host, ..self }, format!(", on {name}"))
     }
 
     pub(crate) fn rows(self, target: &Target) -> Vec<(Self, String)> {
@@ -705,14 +712,7 @@ impl<'a> RowContext<'a> {
                 .hosts_of(group)
                 .map(|host| (on(Some(host)), format!(", on {host}")))
                 .collect(),
-            Target::Host(host) => {
-                let name = HostName(self.display(host));
-                let known = self.inventory.and_then(|inventory| inventory.host(&name));
-                vec![(
-                    on(known.map(|(_, _, host)| &host.name)),
-                    format!(", on {name}"),
-                )]
-            }
+            Target::Host(host) => vec![self.row_on(&HostName(self.display(host)))],
         }
     }
 

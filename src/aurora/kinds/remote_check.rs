@@ -324,7 +324,7 @@ async fn check_this_machine(
     };
     let group = HostGroup {
         vars: BTreeMap::new(),
-        hosts: vec![host],
+        hosts: [host].into_iter().collect(),
     };
     let groups = [(GroupName::from("hosts"), group)].into();
     let env = Environment::new(

@@ -287,7 +287,7 @@ impl Checker<'_> {
             if group.hosts.is_empty() {
                 self.error(&path.key("hosts"), "a group has at least one host");
             }
-            for (path, host) in path.list("hosts", &mut group.hosts) {
+            for (path, host) in path.list("hosts", group.hosts.iter_mut()) {
                 self.check_vars(&host.vars, &path);
                 let (name, name_path) = (host.name.as_str(), path.key("name"));
                 if !is_made_of(name, ".-_:") || name.starts_with(['.', '-', '_', ':']) {
@@ -516,7 +516,7 @@ impl Checker<'_> {
             Some(outside) => {
                 let hosts = groups
                     .values()
-                    .flat_map(|group| &group.hosts)
+                    .flat_map(|group| group.hosts.iter())
                     .map(|host| host.name.as_str());
                 let known: Vec<&str> = groups.keys().map(GroupName::as_str).chain(hosts).collect();
                 self.require_known(

@@ -185,7 +185,7 @@ fn update_hosts(
     for host in inventory
         .groups
         .values_mut()
-        .flat_map(|group| &mut group.hosts)
+        .flat_map(|group| group.hosts.iter_mut())
     {
         host.vars
             .extend(added.get(&host.name).cloned().unwrap_or_default());

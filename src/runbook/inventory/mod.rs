@@ -5,6 +5,7 @@
 
 mod by_hand;
 pub mod firewall;
+mod host_list;
 mod load;
 mod members;
 pub mod model;
@@ -14,6 +15,7 @@ mod service;
 
 pub use by_hand::{HostVars, SERVICE_VERBS};
 pub use firewall::{FirewallConfig, FirewallManager, FirewallRuleName, FirewallTemplates};
+pub use host_list::HostList;
 pub use load::{inventory_yaml, load_inventory, load_unfinished};
 pub use model::{
     ApiConfig, ApiTransport, HelperSource, HostGroup, Inventory, InventoryHost, PasswordSource,

@@ -214,7 +214,8 @@ pub struct HostGroup {
     #[schemars(with = "BTreeMap<String, raw::Scalar>")]
     pub vars: InventoryVars,
     /// The hosts, in the order in which they are shown.
-    pub hosts: Vec<InventoryHost>,
+    #[schemars(with = "Vec<InventoryHost>")]
+    pub hosts: super::HostList,
 }
 
 /// A host.
@@ -290,7 +291,7 @@ impl Inventory {
     /// Returns every host once, although it can be in several groups.
     pub fn all_hosts(&self) -> impl Iterator<Item = &InventoryHost> {
         let mut seen = BTreeSet::new();
-        let hosts = self.groups.values().flat_map(|group| &group.hosts);
+        let hosts = self.groups.values().flat_map(|group| group.hosts.iter());
         hosts.filter(move |host| seen.insert(&host.name))
     }
 
@@ -302,16 +303,15 @@ impl Inventory {
 
     pub fn groups_of<'a>(&'a self, name: &'a HostName) -> impl Iterator<Item = &'a GroupName> {
         (self.groups.iter())
-            .filter(move |(_, group)| group.hosts.iter().any(|host| &host.name == name))
+            .filter(move |(_, group)| group.hosts.named(name).is_some())
             .map(|(group, _)| group)
     }
 
     /// Returns the host with this name, with its first group.
     pub fn host(&self, name: &HostName) -> Option<(&GroupName, &HostGroup, &InventoryHost)> {
-        self.groups.iter().find_map(|(group_name, group)| {
-            let host = group.hosts.iter().find(|host| &host.name == name)?;
-            Some((group_name, group, host))
-        })
+        self.groups
+            .iter()
+            .find_map(|(group_name, group)| Some((group_name, group, group.hosts.named(name)?)))
     }
 
     /// Returns the hosts of a group, in order. Empty if there is no such group.

@@ -44,7 +44,7 @@ pub fn check_needs(file: &str, runbook: &Runbook, inventory: &Inventory) -> Resu
                 format!("{count} hosts, but `{id}` needs at least {minimum}"),
             );
         }
-        for (path, host) in path.list("hosts", &group.hosts) {
+        for (path, host) in path.list("hosts", group.hosts.iter()) {
             for var in &needs.vars {
                 if inventory.host_var(&host.name, var).is_none() {
                     let known = host

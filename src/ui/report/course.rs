@@ -328,7 +328,7 @@ fn takeover_instructions(state: &State, driven: bool) -> String {
         .inventory()
         .groups
         .values()
-        .flat_map(|group| &group.hosts);
+        .flat_map(|group| group.hosts.iter());
     let remote = hosts.find_map(|host| match &host.reach {
         Reach::Ssh(reach) => Some(&reach.to),
         Reach::Local => None,

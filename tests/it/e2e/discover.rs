@@ -274,7 +274,7 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
 
     // The values match the cluster's own inventory exactly. Only the dead address may be any dead
     // address.
-    for scheduler in &own.groups.values().next().unwrap().hosts {
+    for scheduler in own.groups.values().next().unwrap().hosts.iter() {
         for var in [
             "http_at",
             "outside_at",
