@@ -5,14 +5,10 @@ use std::{fs::OpenOptions, os::unix::fs::OpenOptionsExt as _};
 use async_trait::async_trait;
 use tokio::sync::watch;
 
-use crate::{Environment, EvidenceStore, Sink, Stopper};
+use crate::{Environment, EvidenceStore, Preview, Sink, Stopper};
 use engine::{Executor, journal::SessionDir};
 use hosts::StopSignal;
-use runbook::{kind::Kind, model::HostName};
-use session::{
-    ActionPrediction, ActionRequest, AttemptId, CheckRequest, EarlierOutputs, Outcome, OutputStore,
-    Report,
-};
+use session::{ActionRequest, AttemptId, CheckRequest, Outcome, OutputStore, Report};
 
 /// Executes a session's actions on the hosts of the inventory.
 pub struct HostExecutor {
@@ -23,6 +19,10 @@ pub struct HostExecutor {
 }
 
 impl HostExecutor {
+    pub fn preview(&self) -> Preview<'_> {
+        Preview::new(&self.env)
+    }
+
     /// Creates the executor of an inventory; output files and evidence go to a session's directory.
     pub fn new(env: Environment, dir: SessionDir) -> Self {
         let (stopper, _) = StopSignal::pair();
@@ -104,15 +104,6 @@ impl Executor for HostExecutor {
 
     async fn check(&self, check: CheckRequest) -> Report {
         crate::check(&self.env, &check).await
-    }
-
-    async fn predict(
-        &self,
-        host: &HostName,
-        kind: &Kind,
-        before: &[(HostName, Kind)],
-    ) -> ActionPrediction {
-        crate::predict(&self.env, host, kind, &EarlierOutputs::new(), before).await
     }
 
     fn stop(&self) {

@@ -2,7 +2,7 @@
 //! early.
 
 use crate::{prelude::*, program::sh};
-use hosts::{DiscardOutput, ProgramEnd, Run};
+use hosts::{ProgramEnd, Run};
 
 /// Prints a line for each unmet need. The arguments are pairs of type and value.
 const SCRIPT: &str = r#"while [ $# -gt 1 ]; do case $1 in
@@ -61,15 +61,11 @@ pub async fn find_missing(
     context: &Context<'_>,
     needs: &[Need<'_>],
 ) -> Result<Vec<String>, ActionError> {
-    let to_check: Vec<_> = needs
-        .iter()
-        .filter(|need| !is_provided_earlier(context, need))
-        .collect();
-    if to_check.is_empty() {
+    if needs.is_empty() {
         return Ok(Vec::new());
     }
     let mut argv = sh(SCRIPT, &["sh"]);
-    for need in to_check {
+    for need in needs {
         let (need_type, value) = match need {
             Need::Program(name) => ("program", (*name).to_owned()),
             Need::Libraries(name) => ("libraries", (*name).to_owned()),
@@ -83,28 +79,30 @@ pub async fn find_missing(
         argv.extend([need_type.to_owned(), value]);
     }
     let run = Run::new(argv, context.time_left());
-    let ran = context
-        .exec(&run, &DiscardOutput)
-        .await
-        .map_err(nothing_changed)?;
+    let ran = context.ask(&run).await.map_err(nothing_changed)?;
     if ran.end != ProgramEnd::Exited(0) {
         return Err(ActionError::Unreadable(format!(
             "the requirements there are unknown: {}",
             describe_exit(&ran, &run)
         )));
     }
-    Ok(clean::exact_lines(&ran.stdout)
+    let missing = clean::exact_lines(&ran.stdout)
         .into_iter()
-        .take(needs.len())
-        .collect())
+        .take(needs.len());
+    let is_provided = |line: &str| {
+        needs
+            .iter()
+            .any(|need| is_provided_earlier(context, need, line))
+    };
+    Ok(missing.filter(|line| !is_provided(line)).collect())
 }
 
-/// Returns whether an earlier action installs a program, or may do so.
-fn is_provided_earlier(context: &Context<'_>, need: &Need<'_>) -> bool {
+/// Returns whether an earlier action installs the program that this line misses, or may do so.
+fn is_provided_earlier(context: &Context<'_>, need: &Need<'_>, line: &str) -> bool {
     let (Need::Program(program), Some(before)) = (need, context.earlier_actions) else {
         return false;
     };
-    before
-        .on_host(context.host_name)
-        .any(|kind| kind.may_install_program(program))
+    let mut earlier = before.on_host(context.host_name);
+    line == missing_program_message(program)
+        && earlier.any(|kind| kind.may_install_program(program))
 }

@@ -17,6 +17,7 @@ use tokio::io::AsyncRead;
 use crate::{
     kinds::{Edit, Files},
     prelude::*,
+    preview::{Answers, PrecedingActions},
 };
 use hosts::{
     AsidePlan, Attributes, FileContent, Host, HostError, HostIdentity, Hosts, LockDir, OutputSink,
@@ -33,7 +34,8 @@ const REMOVING_PROGRAMS: [&str; 5] = ["rm", "rmdir", "mv", "unlink", "rename"];
 #[derive(Debug)]
 pub struct EarlierActions {
     hosts: Hosts,
-    actions: Vec<(HostName, Kind)>,
+    actions: PrecedingActions,
+    pub(crate) answers: Answers,
     /// Paths that an earlier command may change.
     uncertain_paths: Mutex<Vec<UncertainPath>>,
 }
@@ -57,10 +59,11 @@ enum Origin {
 }
 
 impl EarlierActions {
-    pub fn new(hosts: &Hosts, actions: Vec<(HostName, Kind)>) -> Arc<Self> {
+    pub(crate) fn new(hosts: &Hosts, actions: PrecedingActions, answers: &Answers) -> Arc<Self> {
         Arc::new(Self {
             hosts: hosts.clone(),
             actions,
+            answers: answers.clone(),
             uncertain_paths: Mutex::default(),
         })
     }

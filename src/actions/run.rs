@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
     Environment, EvidenceTag, Sink, context::AttemptPrograms, foreign_data,
-    predicted_host::EarlierActions, slow_host::slow_start_warning,
+    slow_host::slow_start_warning,
 };
 use crate::{
     causes, explain,
@@ -16,12 +16,10 @@ use crate::{
     recorded,
 };
 use hosts::{Host, StopSignal};
-use session::{ActionRequest, CheckPurpose, CheckRequest, EarlierOutputs, Outcome};
+use session::{ActionRequest, CheckPurpose, CheckRequest, Outcome};
 
 /// A safety check is short, because it runs right before the action.
 const GUARD_MAX: Duration = Duration::from_secs(30);
-/// Longest time for a prediction.
-const PREDICT_MAX: Duration = Duration::from_secs(20);
 const NOT_STARTED: &str = "stopped before it started";
 /// Part of a prediction's time that is reserved for reporting.
 const REPORT_MARGIN: Duration = Duration::from_millis(300);
@@ -342,41 +340,6 @@ async fn check_until_deadline(context: &Context<'_>, kind: &Kind) -> Report {
     }
     tracing::debug!(host = %context.host_name, kind = kind.name(), finding = ?report.finding, took = ?started.elapsed(), "check");
     report
-}
-
-/// Predicts what an action would do after the earlier ones, each given with its host. Only reads.
-pub async fn predict(
-    env: &Environment,
-    host: &HostName,
-    kind: &Kind,
-    earlier_outputs: &EarlierOutputs,
-    before: &[(HostName, Kind)],
-) -> ActionPrediction {
-    predict_within(env, host, kind, earlier_outputs, before, PREDICT_MAX).await
-}
-
-/// Predicts with a given time limit, because a check needs as much time as in the session.
-pub async fn predict_within(
-    env: &Environment,
-    host: &HostName,
-    kind: &Kind,
-    earlier_outputs: &EarlierOutputs,
-    before: &[(HostName, Kind)],
-    timeout: Duration,
-) -> ActionPrediction {
-    let before = EarlierActions::new(&env.hosts, before.to_vec());
-    let mut context = match before.predicted_host(host) {
-        Ok(predicted_host) => Context::new(env, host, predicted_host, earlier_outputs, timeout),
-        Err(why) => return ActionPrediction::new(Finding::Fails, why),
-    };
-    context.earlier_actions = Some(&before);
-    let mut prediction = predict_until_deadline(&context, kind).await;
-    if prediction.possible != Finding::Holds && prediction.cause.is_none() {
-        prediction.cause = crate::causes::from_system_message(&prediction.summary);
-    }
-    prediction.summary = env.secrets.redact(&prediction.summary);
-    env.secrets.redact_lines(&mut prediction.details);
-    prediction
 }
 
 /// Predicts what an action would do. Ends shortly before the time is over, so that the result can still be

@@ -17,7 +17,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 
 use tokio::runtime::Runtime;
 
-use actions::{Environment, Secrets, check, predict_within};
+use actions::{Environment, Preview, Secrets, check};
 use check_up::{CheckRow, CheckState, CheckUp, UsableBackup};
 use driver::{
     connect,
@@ -129,7 +129,10 @@ impl Doctor {
     /// Predicts one action, as a dry run does.
     pub async fn predict(&self, host: &HostName, kind: &Kind) -> ActionPrediction {
         let earlier = EarlierOutputs::new();
-        predict_within(&self.env, host, kind, &earlier, &[], CHECK_TIMEOUT).await
+        let preview = Preview::new(&self.env);
+        preview
+            .predict_within(host, kind, &earlier, &Arc::default(), CHECK_TIMEOUT)
+            .await
     }
 
     /// Runs one check on this machine.

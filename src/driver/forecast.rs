@@ -5,7 +5,7 @@ use std::{cell::RefCell, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 use crate::{predict, run::RunningSession};
-use engine::Executor;
+use actions::Preview;
 use session::{ActionPrediction, Command, Finding, Later, Need, State, Turn, Walk};
 
 /// The first change waits no longer.
@@ -26,13 +26,13 @@ pub async fn serve(running: &RunningSession) -> std::convert::Infallible {
         .await
         .map(|now| Arc::clone(&now.state));
     if let (Ok(state), Some(executor)) = (due, &running.executor) {
-        let warnings = warnings(&state, &**executor).await;
+        let warnings = warnings(&state, &executor.preview()).await;
         drop(running.handle.send(Command::Forecast { warnings }).await);
     }
     std::future::pending().await
 }
 
-async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
+async fn warnings(state: &State, preview: &Preview<'_>) -> Vec<String> {
     let found = RefCell::new(Vec::new());
     let all = async {
         let mut earlier = predict::EarlierActions::default();
@@ -52,7 +52,7 @@ async fn warnings(state: &State, executor: &dyn Executor) -> Vec<String> {
                     if kind.is_read_only() {
                         return ActionPrediction::new(Finding::Unknown, "");
                     }
-                    let prediction = executor.predict(host, kind, earlier).await;
+                    let prediction = preview.predict(host, kind, earlier).await;
                     if prediction.possible == Finding::Fails {
                         found.borrow_mut().push(format!(
                             "“{}” may fail on {host}: {}",

@@ -2,6 +2,9 @@
 //!
 //! Values that depend on later steps are shown as in the runbook.
 
+use std::sync::Arc;
+
+use actions::PrecedingActions;
 use runbook::{
     CountsFor,
     kind::Kind,
@@ -13,9 +16,6 @@ use session::{ActionPrediction, Finding, Need, RenderContext, State, needed_prog
 
 /// Indents details below their line.
 const INDENT: &str = "    ";
-
-/// The actions before this one, in order, each with its host.
-pub type PrecedingActions = Vec<(HostName, Kind)>;
 
 /// The actions that were predicted so far.
 #[derive(Default)]
@@ -187,10 +187,9 @@ pub async fn for_step(
                 &earlier.all,
                 is_sure,
             );
-            earlier
-                .certain
+            Arc::make_mut(&mut earlier.certain)
                 .extend(is_certain.then(|| (host.clone(), kind.clone())));
-            earlier.all.push((host.clone(), kind));
+            Arc::make_mut(&mut earlier.all).push((host.clone(), kind));
         }
         for gate in &step.gates {
             if let Some(why) = state.runbook().why_value_is_missing(&gate.kind) {

@@ -39,12 +39,7 @@ use engine::{
     system_clock,
 };
 use hosts::Hosts;
-use runbook::{
-    Mode,
-    inventory::{Inventory, load_inventory},
-    model::Runbook,
-    shipped,
-};
+use runbook::{Mode, inventory::Inventory, model::Runbook, shipped};
 use session::{Command, SessionStart, State, decide};
 
 /// After a signal, running actions may finish within this time. Then they are ended.
@@ -414,7 +409,7 @@ async fn run_engine(
             let env = Environment::with_hosts(inventory, secrets.clone(), hosts)
                 .with_journal(journal.file())
                 .with_earlier_sessions(earlier_sessions(sessions, Some(&id), state.inventory()));
-            let executor: Arc<dyn Executor> = Arc::new(HostExecutor::new(env, dir.clone()));
+            let executor = Arc::new(HostExecutor::new(env, dir.clone()));
             let (mut engine, handle) = Engine::new(state, journal, executor.clone(), system_clock);
             if let Some((copies, _)) = &locks {
                 engine = engine.with_mirror(copies.clone());
@@ -576,7 +571,7 @@ fn resume_command(asks_first: bool) -> Command {
 pub struct RunningSession {
     pub handle: EngineHandle,
     /// Runs the actions. `None` if this process only reads the session.
-    pub executor: Option<Arc<dyn Executor>>,
+    pub executor: Option<Arc<HostExecutor>>,
     pub secrets: Secrets,
     pub dir: SessionDir,
     /// True if another process began it.
@@ -653,9 +648,7 @@ impl RunningSession {
 fn warn_if_inventory_changed(state: &State) {
     let opened = &state.session.opened;
     let name = &opened.inventory_name;
-    let current = super::input_file::read_regular_yaml(name)
-        .and_then(|bytes| load_inventory(name, &bytes).ok());
-    if !state.is_over() && current.is_some_and(|current| current != opened.inventory) {
+    if !state.is_over() && crate::sessions::is_inventory_file_same(state) == Some(false) {
         tell!(
             "firstlight: {name} has changed, but the session keeps the old version. To use the new one: \
              firstlight resume {} --inventory {name}",

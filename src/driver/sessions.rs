@@ -37,32 +37,37 @@ pub enum SessionsError {
 
 /// Lists every session in one line, newest first. Each line begins with the id. A terminal gets a table.
 pub fn list_sessions(root: &Path, as_json: bool) -> Result<String, SessionsError> {
-    let listings = SessionStore::new(root).list()?;
+    let store = SessionStore::new(root);
+    let listings = store.ids()?.into_iter().rev().map(|id| {
+        let mut records = Vec::new();
+        let listing = store.listing_with(&id, &mut |record| records.push(record));
+        let work = remaining_work(root, &listing, records);
+        (listing, work)
+    });
+    let listings: Vec<_> = listings.collect();
     if as_json {
         let list = listings
             .iter()
-            .map(|listing| listing_json(listing, remaining_work(root, listing)));
+            .map(|(listing, work)| listing_json(listing, work.as_deref()));
         return Ok(format!("{:#}\n", list.collect::<Value>()));
     }
     if listings.is_empty() {
         return Ok(format!("no sessions in {}\n", root.display()));
     }
     if std::io::IsTerminal::is_terminal(&std::io::stdout()) {
-        return Ok(sessions_table(root, &listings));
+        return Ok(sessions_table(&listings));
     }
-    let lines = listings
-        .iter()
-        .map(|listing| match remaining_work(root, listing) {
-            Some(work) => format!("{}; {work}\n", listing_line(listing, true).trim_end()),
-            None => listing_line(listing, false),
-        });
+    let lines = listings.iter().map(|(listing, work)| match work {
+        Some(work) => format!("{}; {work}\n", listing_line(listing, true).trim_end()),
+        None => listing_line(listing, false),
+    });
     Ok(lines.collect())
 }
 
-fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
+fn sessions_table(listings: &[(SessionListing, Option<String>)]) -> String {
     let mut rows = vec![["session", "by", "state"].map(str::to_owned).to_vec()];
     let mut notes = TextPage::default();
-    for listing in listings {
+    for (listing, work) in listings {
         let status = match &listing.status {
             StoredStatus::Ended { outcome } => {
                 text::truncate(&clean::line(outcome.describe()).to_string(), 36, '~')
@@ -83,7 +88,7 @@ fn sessions_table(root: &Path, listings: &[SessionListing]) -> String {
             by.unwrap_or_default().clone(),
             status,
         ]);
-        if let Some(work) = remaining_work(root, listing) {
+        if let Some(work) = work {
             notes.hanging("! ", &format!("{}: {work}", listing.id));
         }
     }
@@ -105,21 +110,31 @@ pub fn may_leave_work(listing: &SessionListing) -> bool {
     }
 }
 
-/// Describes what an unfinished session left on its cluster.
-fn remaining_work(root: &Path, listing: &SessionListing) -> Option<String> {
+/// Describes what an unfinished session left on its cluster. `records` is empty unless the listing has read them.
+fn remaining_work(
+    root: &Path,
+    listing: &SessionListing,
+    records: Vec<JournalRecord>,
+) -> Option<String> {
     if listing.continued_elsewhere.is_some() || !may_leave_work(listing) {
         return None;
     }
-    match load(root, &listing.id) {
+    let state = if records.is_empty() {
+        load(root, &listing.id).map(|(_, state)| state)
+    } else {
+        let session = listing.id.clone();
+        replay(records).map_err(|source| SessionsError::Fold { session, source })
+    };
+    match state {
         // A newer practice cluster has taken its place, or it is gone.
-        Ok((_, state))
+        Ok(state)
             if state.inventory().practice
                 && state.is_over()
-                && !has_same_inventory_file(&state) =>
+                && is_inventory_file_same(&state) != Some(true) =>
         {
             None
         }
-        Ok((_, state)) => {
+        Ok(state) => {
             let work: Vec<String> = remaining_changes(&state)
                 .into_iter()
                 .chain(repairs_on_return(&state))
@@ -133,11 +148,15 @@ fn remaining_work(root: &Path, listing: &SessionListing) -> Option<String> {
     }
 }
 
-fn has_same_inventory_file(state: &State) -> bool {
+/// Compares the session's inventory with its file. `None` if that cannot be read.
+pub(crate) fn is_inventory_file_same(state: &State) -> Option<bool> {
     let name = &state.session.opened.inventory_name;
-    let now = super::input_file::read_regular_yaml(name)
-        .and_then(|bytes| runbook::inventory::load_inventory(name, &bytes).ok());
-    now.as_ref() == Some(state.inventory())
+    let bytes = super::input_file::read_regular_yaml(name)?;
+    let mut now = runbook::inventory::load_inventory(name, &bytes).ok()?;
+    // `--backup` is in no file.
+    now.local_backups
+        .clone_from(&state.inventory().local_backups);
+    Some(now == *state.inventory())
 }
 
 /// Describes what a session has left on its cluster: changes that are not undone, a service that it stopped.
@@ -222,7 +241,7 @@ pub fn listing_line(listing: &SessionListing, needs_repair: bool) -> String {
     line + "\n"
 }
 
-fn listing_json(listing: &SessionListing, leaves: Option<String>) -> Value {
+fn listing_json(listing: &SessionListing, leaves: Option<&str>) -> Value {
     let (status, detail) = match &listing.status {
         StoredStatus::Ended { outcome } => ("ended", Some(&outcome.describe())),
         StoredStatus::Unfinished => ("unfinished", None),

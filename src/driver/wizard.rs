@@ -12,8 +12,8 @@ use tokio::{
 
 use super::{appearance, corrected_inventory::load_corrected, predict, write_report};
 use crate::{exit::Exit, headless::final_exit, run::RunningSession};
-use actions::EvidenceStore;
-use engine::{Executor, journal::SessionDir, system_clock};
+use actions::{EvidenceStore, HostExecutor};
+use engine::{journal::SessionDir, system_clock};
 use runbook::{Mode, inventory::scalar_text};
 use session::{Later, Walk};
 use ui::{TuiExit, TuiOptions};
@@ -142,7 +142,7 @@ fn wizard_options(running: &RunningSession, wakes: ui::Wakeups) -> TuiOptions {
 }
 
 /// Returns a function that predicts what a step would do.
-fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
+fn step_predictor(executor: &Arc<HostExecutor>) -> ui::PreviewFn {
     let (executor, runtime) = (Arc::clone(executor), tokio::runtime::Handle::current());
     Arc::new(move |state, id| {
         let Some(step) = state.runbook_step(id) else {
@@ -155,13 +155,14 @@ fn step_predictor(executor: &Arc<dyn Executor>) -> ui::PreviewFn {
         }
         let state = walk.state();
         let need = state.step_need(step);
+        let preview = executor.preview();
         let foreseen = predict::for_step(
             state,
             step,
             need,
             predict::Actions::All,
             &mut before,
-            async |host, kind, before| executor.predict(host, kind, before).await,
+            async |host, kind, before| preview.predict(host, kind, before).await,
         );
         runtime.block_on(foreseen).lines
     })

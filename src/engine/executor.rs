@@ -2,10 +2,7 @@
 
 use async_trait::async_trait;
 
-use runbook::{kind::Kind, model::HostName};
-use session::{
-    ActionPrediction, ActionRequest, AttemptId, CheckRequest, Finding, Outcome, OutputStore, Report,
-};
+use session::{ActionRequest, AttemptId, CheckRequest, Outcome, OutputStore, Report};
 
 /// Runs what a session asks for.
 #[async_trait]
@@ -20,16 +17,6 @@ pub trait Executor: Send + Sync + 'static {
 
     /// Runs a check, and returns within its time; after that the finding is unknown.
     async fn check(&self, check: CheckRequest) -> Report;
-
-    /// Makes the preview of an action after these earlier ones. Changes nothing.
-    async fn predict(
-        &self,
-        _host: &HostName,
-        _kind: &Kind,
-        _before: &[(HostName, Kind)],
-    ) -> ActionPrediction {
-        ActionPrediction::new(Finding::Unknown, "there is no preview here")
-    }
 
     /// Returns a text without the secrets that it knows.
     fn redact(&self, text: &str) -> String {

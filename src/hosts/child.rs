@@ -46,7 +46,7 @@ impl OutputSink for DiscardOutput {
 
 /// Identifies one program of one attempt on any host, which continues there if the connection is lost. The host
 /// refuses to start it twice.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct DetachedId {
     pub session: String,
     pub attempt: String,
@@ -57,7 +57,7 @@ pub struct DetachedId {
 }
 
 /// A program to run.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Run {
     /// Program and arguments; never empty.
     pub argv: Vec<String>,

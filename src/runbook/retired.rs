@@ -9,6 +9,8 @@
 //! }
 //! ```
 
+use std::{collections::HashMap, sync::LazyLock};
+
 use serde_json::Value;
 
 /// A key or a kind that an earlier release had.
@@ -86,29 +88,34 @@ impl Retired {
 
 /// Removes the retired keys from a stored event, such as a field of its kind.
 pub fn remove_keys(event: &mut Value) {
-    for retired in inventory_registry::iter::<Retired> {
-        if let Some(of) = retired.key_of() {
-            remove_key(event, "event", of, retired.name);
+    static KEYS: LazyLock<HashMap<&str, Vec<&str>>> = LazyLock::new(|| {
+        let mut keys = HashMap::<_, Vec<_>>::new();
+        for retired in inventory_registry::iter::<Retired> {
+            if let Some(of) = retired.key_of() {
+                keys.entry(of).or_default().push(retired.name);
+            }
         }
-    }
+        keys
+    });
+    remove_below(event, "event", &KEYS);
 }
 
-/// `above` is the key of this value.
-fn remove_key(value: &mut Value, above: &str, of: &str, name: &str) {
+/// `above` is the key of this value, and `keys` has the retired ones by the key above them.
+fn remove_below(value: &mut Value, above: &str, keys: &HashMap<&str, Vec<&str>>) {
     match value {
         Value::Array(items) => {
             for item in items {
-                remove_key(item, above, of, name);
+                remove_below(item, above, keys);
             }
         }
         // These are data of a cluster, in which any name can occur.
         Value::Object(_) if ["outputs", "entry", "inventory"].contains(&above) => {}
         Value::Object(members) => {
-            if above == of {
-                members.shift_remove(name);
+            for name in keys.get(above).into_iter().flatten() {
+                members.shift_remove(*name);
             }
             for (key, member) in members {
-                remove_key(member, key, of, name);
+                remove_below(member, key, keys);
             }
         }
         _ => {}

@@ -4,7 +4,7 @@
 //! the others. The checks of those steps also run, so that a wrong inventory is found before anything depends
 //! on it.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
 use tokio::time::timeout;
@@ -16,6 +16,7 @@ use crate::{
     needs,
     predicted_host::EarlierActions,
     prelude::*,
+    preview::Answers,
     run::predict_until_deadline,
 };
 use runbook::inventory::Reach;
@@ -39,8 +40,12 @@ impl Probe for Possible {
             .iter()
             .enumerate()
             .filter(|(_, action)| !action.unasked);
-        let futures = predicted
-            .map(|(index, action)| predict(context, action, self.actions.iter().take(index)));
+        let answers = context
+            .earlier_actions
+            .map_or_default(|before| before.answers.clone());
+        let futures = predicted.map(|(index, action)| {
+            predict(context, action, self.actions.iter().take(index), &answers)
+        });
         let (predictions, missing, contradictions, unmet) = tokio::join!(
             join_all(futures),
             missing_programs(context, &self.programs),
@@ -175,6 +180,7 @@ async fn predict<'a>(
     context: &Context<'_>,
     action: &LaterAction,
     earlier: impl Iterator<Item = &'a LaterAction>,
+    answers: &Answers,
 ) -> Option<ActionPrediction> {
     if let PlannedAction::Never(why) = &action.known {
         return Some(ActionPrediction::new(Finding::Fails, why));
@@ -182,7 +188,7 @@ async fn predict<'a>(
     let kind = action.kind()?;
     let earlier =
         earlier.filter_map(|action| Some((context.host_name.clone(), action.kind()?.clone())));
-    let before = EarlierActions::new(&context.env.hosts, earlier.collect());
+    let before = EarlierActions::new(&context.env.hosts, Arc::new(earlier.collect()), answers);
     let host = before
         .predicted_host(context.host_name)
         .unwrap_or_else(|_| context.host.clone());

@@ -9,9 +9,8 @@ use std::{
 use serde_json::Value;
 
 use actions::{
-    Environment, EvidenceStore, check,
+    Environment, EvidenceStore, Preview, check,
     kinds::{Http, Tally},
-    predict_within,
 };
 use driver::{
     cluster_locks::session_in_the_way,
@@ -127,7 +126,7 @@ async fn predict_all(
     for why in walk.begin().into_iter().filter_map(|asked| asked.refusal) {
         findings.add("Before the first step", Weight::Refusal, &why);
     }
-    let mut has_run = true;
+    let (preview, mut has_run) = (Preview::new(env), true);
     for (_, phase, step) in trial.state.runbook().numbered_steps() {
         findings
             .trace
@@ -148,7 +147,8 @@ async fn predict_all(
             findings
                 .changes
                 .extend(page::Change::of(walk.state(), &turn));
-            let (predicted, found) = predict_step(env, &walk, step, turn.need, &mut earlier).await;
+            let (predicted, found) =
+                predict_step(env, &preview, &walk, step, turn.need, &mut earlier).await;
             findings.add_lines(&predicted.lines);
             findings.add_lines(walk.finish(&found).as_slice());
             findings.add_prediction(&step.title, predicted);
@@ -291,6 +291,7 @@ type CheckOutputs = Vec<(HostName, Kind, Value)>;
 /// Predicts the actions of a step after those before it. Some checks really run, and their outputs are returned.
 async fn predict_step(
     env: &Environment,
+    preview: &Preview<'_>,
     walk: &Walk<'_>,
     step: &Step,
     need: Need,
@@ -313,15 +314,9 @@ async fn predict_step(
             }
             if !provides_outputs(kind) {
                 let timeout = Duration::from_millis(step.timeout_ms);
-                return predict_within(
-                    env,
-                    host,
-                    kind,
-                    &state.hosts_meant_by(kind),
-                    earlier,
-                    timeout,
-                )
-                .await;
+                return preview
+                    .predict_within(host, kind, &state.hosts_meant_by(kind), earlier, timeout)
+                    .await;
             }
             let outputs = state.outputs.iter();
             let request = CheckRequest {

@@ -352,7 +352,7 @@ impl SessionStore {
     }
 
     /// All ids, oldest first.
-    pub(super) fn ids(&self) -> Result<Vec<String>, JournalError> {
+    pub fn ids(&self) -> Result<Vec<String>, JournalError> {
         let entries = match fs::read_dir(&self.root) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -383,6 +383,15 @@ impl SessionStore {
 
     /// The entry of a session in the list.
     pub fn listing(&self, id: &str) -> SessionListing {
+        self.listing_with(id, &mut drop)
+    }
+
+    /// The same, and passes on the records, unless the session has ended and they need not be read.
+    pub fn listing_with(
+        &self,
+        id: &str,
+        on_record: &mut dyn FnMut(JournalRecord),
+    ) -> SessionListing {
         let dir = self.unchecked_dir(id);
         let mut listing = SessionListing {
             id: id.to_owned(),
@@ -396,8 +405,8 @@ impl SessionStore {
         };
         let path = dir.journal();
         // For a finished session, the first and last records are enough.
-        if let (Some(first), Some(ended)) =
-            (read::first_record(&path), read::read_session_end(&path))
+        if let Some(ended) = read::read_session_end(&path)
+            && let Some(first) = read::first_record(&path)
         {
             listing.add_record(&first);
             listing.records = ended.last.seq;
@@ -407,8 +416,12 @@ impl SessionStore {
             };
             return listing;
         }
-        let scanned = read::open(&path)
-            .and_then(|file| scan(file, &path, &mut |record| listing.add_record(&record)));
+        let scanned = read::open(&path).and_then(|file| {
+            scan(file, &path, &mut |record| {
+                listing.add_record(&record);
+                on_record(record);
+            })
+        });
         let error = match scanned {
             Ok(_) if listing.records == 0 => JournalError::Empty(path),
             Ok(torn) => {

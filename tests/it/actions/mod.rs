@@ -25,9 +25,8 @@ use tempfile::TempDir;
 
 use crate::e2e::rig::SHORT;
 use actions::{
-    Environment, Secrets, Sink, StopSignal, attempt, check,
+    Environment, Preview, Secrets, Sink, StopSignal, attempt, check,
     kinds::{Files, Http, Port, Process, Service},
-    predict,
 };
 use runbook::{
     inventory::Inventory,
@@ -42,6 +41,20 @@ use session::{
 use testing::needs;
 
 const TIMEOUT_MS: u64 = 10_000;
+
+/// Predicts one action, in a preview of its own.
+pub async fn predict(
+    env: &Environment,
+    host: &HostName,
+    kind: &Kind,
+    outputs: &EarlierOutputs,
+    before: &[(HostName, Kind)],
+) -> session::ActionPrediction {
+    let (preview, before) = (Preview::new(env), Arc::new(before.to_vec()));
+    preview
+        .predict_within(host, kind, outputs, &before, SHORT)
+        .await
+}
 
 struct Bench {
     dir: TempDir,
@@ -466,6 +479,22 @@ async fn a_waived_guard_lets_the_action_run_only_while_it_has_no_result() {
             assert_eq!(unknown_guard.as_ref(), (guard == &unknown).then_some(guard));
         }
     }
+}
+
+#[tokio::test]
+async fn a_preview_asks_each_question_once_and_the_next_one_asks_again() {
+    let bench = Bench::new();
+    let (host, start) = (LOCAL.into(), Service::Start("daemon".into()).into());
+    let says_stopped = async |preview: &Preview<'_>| {
+        let foreseen = preview.predict(&host, &start, &Arc::default()).await;
+        foreseen.summary.contains("does not run")
+    };
+    let first = Preview::new(&bench.world);
+    assert!(says_stopped(&first).await);
+    fs::write(bench.path("pid"), std::process::id().to_string()).unwrap();
+    assert!(says_stopped(&first).await);
+    assert!(!says_stopped(&Preview::new(&bench.world)).await);
+    fs::remove_file(bench.path("pid")).unwrap();
 }
 
 #[tokio::test]

@@ -8,10 +8,9 @@ use std::{
 
 use serde_json::json;
 
+use super::predict;
 use crate::typed::{Typed, typed};
-use actions::{
-    Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, kinds::Files, predict,
-};
+use actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, kinds::Files};
 use runbook::{
     inventory::Inventory,
     kind::Kind,

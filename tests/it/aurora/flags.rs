@@ -10,8 +10,9 @@ use std::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::actions::predict;
 use crate::hosts::attributes::Attributes;
-use actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check, predict};
+use actions::{Environment, EvidenceStore, Secrets, Sink, StopSignal, attempt, check};
 use runbook::{
     inventory::load_inventory,
     kind::Kind,

@@ -12,8 +12,9 @@ use std::{
 
 use serde_json::{Value, json};
 
+use crate::actions::predict;
 use crate::aurora::zk;
-use actions::{Environment, Secrets, Sink, StopSignal, attempt, check, predict};
+use actions::{Environment, Secrets, Sink, StopSignal, attempt, check};
 use aurora::{
     api::ApiMethod,
     tjson,

@@ -90,6 +90,38 @@ fn the_plan_has_every_command_for_every_host() {
 }
 
 #[test]
+fn a_backup_from_this_machine_is_no_change_of_the_inventory() {
+    let rig = Rig::up(Scenario::WipedLog, 1);
+    let backups = rig.cluster().layout().home("s1").backup_dir();
+    let backup = std::fs::read_dir(backups)
+        .unwrap()
+        .flatten()
+        .map(|file| file.path());
+    let (backup, inventory) = (backup.max().unwrap().display().to_string(), rig.inventory());
+    rig.run(&[
+        "start",
+        "--plain",
+        "--cluster",
+        &inventory,
+        "--backup",
+        &backup,
+    ]);
+    let says_changed = || {
+        rig.run(&["resume", &rig.id(), "--plain"])
+            .err
+            .contains("has changed")
+    };
+    assert!(!says_changed());
+    let text = std::fs::read_to_string(&inventory).unwrap();
+    std::fs::write(
+        &inventory,
+        text.replacen("  vars:\n", "  vars:\n    team: ops\n", 1),
+    )
+    .unwrap();
+    assert!(says_changed());
+}
+
+#[test]
 fn events_are_lines_of_json() {
     let rig = Rig::created(Scenario::WipedLog, 1);
     let text = answers_text(Scenario::WipedLog).replace("retries: 2", "retries: 0");

@@ -15,21 +15,39 @@ pub async fn run_command(
     exec_command(context, argv, output, None).await
 }
 
+/// Runs the status command of a service.
+pub(super) async fn ask_status(
+    context: &Context<'_>,
+    templates: &ServiceTemplates,
+) -> Result<RunResult, ActionError> {
+    let argv = context
+        .render_all(&templates.status)
+        .map_err(ActionError::Failed)?;
+    Ok(context.ask(&program(context, argv)).await?)
+}
+
 async fn exec_command(
     context: &Context<'_>,
     argv: Vec<String>,
     output: &dyn OutputSink,
     detached: Option<DetachedId>,
 ) -> Result<(Run, RunResult), ActionError> {
+    let run = Run {
+        detached,
+        ..program(context, argv)
+    };
+    let ran = context.exec(&run, output).await?;
+    Ok((run, ran))
+}
+
+fn program(context: &Context<'_>, argv: Vec<String>) -> Run {
     // Some time is reserved for checking the result.
     let timeout = context
         .time_left()
         .saturating_sub(stopping::reserved_time(context));
     let mut run = Run::new(argv, timeout);
     run.env.insert("LC_ALL".to_owned(), "C".to_owned());
-    run.detached = detached;
-    let ran = context.exec(&run, output).await?;
-    Ok((run, ran))
+    run
 }
 
 /// Runs a command of a service that changes something and must succeed.

@@ -28,7 +28,7 @@ use crate::{
     prelude::*,
     program::command_line,
 };
-use hosts::{DiscardOutput, Precondition, RunResult, parent_dir};
+use hosts::{Precondition, RunResult, parent_dir};
 use runbook::{
     describe::HostLookup,
     inventory::{HostVars, ServiceTemplates},
@@ -860,7 +860,7 @@ async fn read_status(
     context: &Context<'_>,
     templates: &ServiceTemplates,
 ) -> Result<(ServiceState, RunResult), String> {
-    let (_, ran) = run_command(context, &templates.status, &DiscardOutput).await?;
+    let ran = commands::ask_status(context, templates).await?;
     let manager = templates.managed.as_ref().map(|managed| managed.manager);
     Ok((parse_state(manager, &ran), ran))
 }

@@ -155,7 +155,7 @@ impl ActionImpl for SchedulerDirs {
                 Self::Create(_) => return not_a_check(),
             },
         );
-        let ran = context.exec(&run, &DiscardOutput).await?;
+        let ran = context.ask(&run).await?;
         let (user, paths) = (
             &self.dirs().user,
             clean::exact_lines(&ran.stdout)

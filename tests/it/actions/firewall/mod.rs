@@ -10,10 +10,10 @@ use std::{
     sync::Arc,
 };
 
+use super::predict;
 use actions::{
     Environment, Secrets, Sink, StopSignal, attempt, check,
     kinds::{Firewall, Port},
-    predict,
 };
 use net::{Net, OPERATOR, OUTSIDE, PEER, firewalld, possible};
 use runbook::{
