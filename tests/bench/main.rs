@@ -9,6 +9,7 @@ mod backup;
 mod copy;
 mod etcd;
 mod impact;
+mod interfaces;
 mod journal;
 mod logscan;
 mod made;
@@ -22,6 +23,9 @@ mod restarts;
 #[expect(dead_code, reason = "made for tests, which use all of it")]
 #[path = "../it/hosts/ssh/rig.rs"]
 mod rig;
+#[expect(dead_code, reason = "made for tests, which use all of it")]
+#[path = "../it/screen.rs"]
+mod screen;
 mod ssh;
 mod table;
 mod verify;
@@ -37,9 +41,23 @@ use std::{
 use firstlight as _;
 
 /// The names of all benchmarks.
-const ALL: [&str; 15] = [
-    "backup", "copy", "etcd", "impact", "journal", "logscan", "outage", "recovery", "replay",
-    "replog", "restarts", "ssh", "table", "verify", "wizard",
+const ALL: [&str; 16] = [
+    "backup",
+    "copy",
+    "etcd",
+    "impact",
+    "interfaces",
+    "journal",
+    "logscan",
+    "outage",
+    "recovery",
+    "replay",
+    "replog",
+    "restarts",
+    "ssh",
+    "table",
+    "verify",
+    "wizard",
 ];
 
 fn main() -> ExitCode {
@@ -66,6 +84,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
         "copy" => copy::run(),
         "etcd" => etcd::run(),
         "impact" => impact::run(rest),
+        "interfaces" => interfaces::run(rest),
         "journal" => journal::run(),
         "logscan" => logscan::run(),
         "outage" => outage::run(rest),
@@ -75,7 +94,7 @@ fn measure(words: &[String]) -> Result<(), Box<dyn Error>> {
         "replog" => replog::run(rest),
         "restarts" => restarts::run(rest),
         "ssh" => {
-            ssh::run();
+            ssh::run(rest);
             Ok(())
         }
         "table" => table::run(),

@@ -538,31 +538,22 @@ fn lints_are_expected_never_allowed() {
 
 #[test]
 fn every_test_file_is_compiled() {
-    let (all, mut wrong) = (sources("tests/it", &[".rs"]), Vec::new());
-    for test in all.iter().filter(|test| test.path != "main.rs") {
-        let module = test.path.trim_end_matches(".rs").trim_end_matches("/mod");
-        let (parent, name) = module
-            .rsplit_once('/')
-            .map_or(("main.rs".to_owned(), module), |(dir, name)| {
-                (format!("{dir}/mod.rs"), name)
-            });
-        if !all
-            .iter()
-            .any(|other| other.path == parent && other.text.contains(&format!("mod {name};")))
-        {
-            wrong.push(format!("tests/it/{} is not in {parent}", test.path));
-        }
-    }
-    let benches = fs::read_to_string(root().join("tests/bench/main.rs")).unwrap();
-    for bench in sources("tests/bench", &[".rs"])
-        .iter()
-        .filter(|bench| bench.path != "main.rs")
-    {
-        if !benches
-            .lines()
-            .any(|line| line == format!("mod {};", bench.path.trim_end_matches(".rs")))
-        {
-            wrong.push(format!("tests/bench/{} is not in main.rs", bench.path));
+    let mut wrong = Vec::new();
+    for root in ["tests/it", "tests/bench"] {
+        let all = sources(root, &[".rs"]);
+        for test in all.iter().filter(|test| test.path != "main.rs") {
+            let module = test.path.trim_end_matches(".rs").trim_end_matches("/mod");
+            let (parent, name) = module
+                .rsplit_once('/')
+                .map_or(("main.rs".to_owned(), module), |(dir, name)| {
+                    (format!("{dir}/mod.rs"), name)
+                });
+            if !all
+                .iter()
+                .any(|other| other.path == parent && other.text.contains(&format!("mod {name};")))
+            {
+                wrong.push(format!("{root}/{} is not in {parent}", test.path));
+            }
         }
     }
     report(wrong);
