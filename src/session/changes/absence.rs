@@ -1,7 +1,7 @@
 //! What keeps a service down while nobody drives the session. No watch runs then, so a start block has to replace it.
 
 use crate::{
-    AttemptId, Event, RenderContext, State, UndoEntry,
+    AttemptId, Event, RenderContext, ServiceChange, State, UndoEntry,
     decide::{DecideResult, DecisionDraft, not_yet},
 };
 use runbook::{
@@ -164,21 +164,12 @@ impl State {
         is_own.then(|| format!("every {service} was stopped when the session was left"))
     }
 
-    /// `None` unless the stop before leaving has ended a service that a step had started.
-    pub(crate) fn describe_stop_at_leave(&self) -> Option<String> {
-        let ended = self.stopped_at_leave.iter().filter_map(|host| {
-            let mut changes = self.service_changes.iter();
-            changes
-                .rfind(|change| &change.host == host)
-                .filter(|last| last.is_start)
-        });
-        let ended: Vec<_> = ended.collect();
-        let hosts: Vec<_> = ended.iter().map(|start| start.host.as_str()).collect();
-        Some(format!(
-            "The {} on {} was stopped when the session was left.",
-            ended.first()?.service,
-            hosts.join(", ")
-        ))
+    /// True if this is a start, and the stop before leaving has ended it.
+    pub fn was_stopped_at_leave(&self, change: &ServiceChange) -> bool {
+        let mut changes = self.service_changes.iter();
+        change.is_start
+            && self.stopped_at_leave.contains(&change.host)
+            && changes.rfind(|last| last.host == change.host) == Some(change)
     }
 
     /// An attempt to unblock may work although nobody sees its result.

@@ -20,11 +20,14 @@ impl State {
                 )
             })
             .collect();
+        // The guards would only find the session's own stop.
+        let is_as_refused = self.stopped_at_leave.is_empty();
         for (id, has_guards) in steps {
             for row in &mut self.step_mut(&id)?.rows {
                 row.is_service_absent = false;
                 // A silent host is asked again anyway.
-                let can_check = has_guards && row.was_refused && row.silent_host().is_none();
+                let can_check =
+                    has_guards && is_as_refused && row.was_refused && row.silent_host().is_none();
                 row.stored_problem = row.status.is_stopped().then_some(if can_check {
                     StoredProblem::Checking
                 } else {

@@ -51,22 +51,33 @@ impl State {
     }
 
     /// Says how far the changes have come, by the `leaves` of the last step that has one, and of the step without an undo.
-    /// A step that has begun may have made the last `leaves` untrue. So may an undo, a start by someone else, and the stop
-    /// before leaving.
+    /// A step that has begun may have made the last `leaves` untrue. So may an undo, or a start by someone else.
+    /// After the stop before leaving, only the steps before the start count.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
-        let reached = self
-            .steps_with_models()
-            .filter(|(step, _)| step.is_done() || step.was_done && !step.is_closed());
+        let ended =
+            (self.service_changes.iter()).filter(|change| self.was_stopped_at_leave(change));
+        let mut ended: Vec<_> = ended.collect();
+        ended.sort_by_key(|start| &start.host);
+        let stopped = ended.first().map(|first| {
+            let hosts: Vec<_> = ended.iter().map(|start| start.host.as_str()).collect();
+            format!("The {} is stopped on {}.", first.service, hosts.join(", "))
+        });
+        let end = ended
+            .iter()
+            .filter_map(|start| self.position(&start.step))
+            .min();
+        let reached = self.steps_with_models().filter(|(step, _)| {
+            (step.is_done() || step.was_done && !step.is_closed())
+                && end.is_none_or(|end| self.position(&step.id) < Some(end))
+        });
         let (last, text) = reached.rev().find_map(|(_, model)| {
             Some((model, context.render_if_known(model.leaves.as_ref())?))
         })?;
         let mut later = self
             .steps_with_models()
             .skip_while(|(step, _)| step.id != last.id);
-        let stopped = self.describe_stop_at_leave();
         let holds = !self.has_begun_undo(&last.id)
-            && stopped.is_none()
             && !self.has_outdated_stop()
             && !later.any(|(step, model)| model.leaves.is_some() && self.is_half_done(step));
         let point = self.point_of_no_return();

@@ -175,6 +175,7 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
                             "MAY RUN"
                         }
                     }
+                    _ if state.was_stopped_at_leave(change) => "was STOPPED before leaving",
                     (true, _) if change.must_repeat => "has to be started again",
                     (false, _) if change.must_repeat => "MAY RUN, and has to be stopped again",
                     (true, false) => "was started by this session",

@@ -138,12 +138,26 @@ fn a_staged_backup_is_gone_after_the_stop_before_leaving() {
         let progress = |walk: &Simulation<'_>| walk.sim.state.describe_progress().unwrap();
         assert!(progress(walk).contains("is staged"));
         walk.secure();
-        let stopped = "The scheduler on s1, s2, s3 was stopped when the session was left.";
+        let stopped = "The old logs are renamed, and kept. The new ones are empty. The scheduler is stopped on s1, s2, s3.";
         assert_eq!(progress(walk), stopped);
         walk.kill_and_resume();
         assert_eq!(progress(walk), stopped);
         walk.reach(text, "put-back");
-        assert!(!progress(walk).contains("left"), "{}", progress(walk));
+        assert!(!progress(walk).contains("empty"), "{}", progress(walk));
+    });
+}
+
+#[test]
+fn a_refusal_keeps_its_reason_after_the_stop_before_leaving() {
+    at_step(COMMANDS, "choose-backup", |walk, text| {
+        let low = text.replace("kills_at_most: 7", "kills_at_most: 0");
+        walk.end_with(&low, Exit::MissingAnswer);
+        walk.secure();
+        walk.kill_and_resume();
+        walk.wait_for_the_watch();
+        let commit = walk.sim.state.step(&"commit".into()).unwrap();
+        let why = commit.rows[0].report.as_deref().unwrap();
+        assert!(why.contains("the limit is 0"), "{why}");
     });
 }
 

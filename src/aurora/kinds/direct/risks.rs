@@ -45,7 +45,7 @@ impl Probe for WriteRisks {
     async fn check(&self, context: &Context<'_>) -> CheckResult {
         if self.empty {
             let warning = (!context.env.service(&self.service)?.runs_held()).then(|| {
-                "Starts are NOT BLOCKED while the logs are empty: stay, or pause (q).".to_owned()
+                "Starts are NOT BLOCKED while the logs are empty, unless you pause.".to_owned()
             });
             let seen = warning
                 .as_deref()
