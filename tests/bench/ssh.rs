@@ -49,8 +49,11 @@ pub fn run(peers: &[String]) {
     }
     let dir = rig.dir.path();
     // Each host gets a copy of the record.
-    let locks = format!("session_dir: '{}/{{{{ host.name }}}}.locks'", dir.display());
-    let inventory = rig.inventory_yaml("").replace("log_dir: none", &locks);
+    let locks = format!(
+        "    vars: {{ session_dir: '{}/{{{{ host.name }}}}.locks' }}\n    hosts:",
+        dir.display()
+    );
+    let inventory = rig.inventory_yaml("").replace("    hosts:", &locks);
     fs::write(dir.join("west.yaml"), inventory).unwrap();
     for host in &rig.hosts {
         fs::create_dir(dir.join(format!("{}.locks", host.name))).unwrap();
