@@ -169,14 +169,13 @@ impl FlagsEvaluation<'_> {
 
     async fn ask(&self, script: &str, question: ShellProbe) -> Result<ProgramOutput, String> {
         let call = (question.argv.clone(), question.input.clone());
-        if let Some(answer) = self.cache.get(&call) {
-            return Ok(answer);
-        }
-        let answer = ask_shell(self, script, question.clone()).await?;
         if question.is_deterministic {
-            self.cache.insert(call, answer.clone());
+            return self
+                .cache
+                .get_or_run(call, ask_shell(self, script, question))
+                .await;
         }
-        Ok(answer)
+        ask_shell(self, script, question).await
     }
 }
 
