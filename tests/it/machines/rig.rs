@@ -218,8 +218,9 @@ impl Site {
                     .join("service")
             );
         }
-        inventory["groups"]["probes"] =
-            json!({ "hosts": [{ "name": PROBE, "reach": { "ssh": { "to": PROBE } } }] });
+        // All sites share /var/tmp, where its lock would be.
+        let vars = json!({ "session_dir": self.dir.join(PROBE) });
+        inventory["groups"]["probes"] = json!({ "hosts": [{ "name": PROBE, "reach": { "ssh": { "to": PROBE } }, "vars": vars }] });
         inventory["firewall"] = json!({ "manager": "nftables", "outside": PROBE });
         inventory["ssh"] = json!({ "config": self.ssh_config() });
         inventory["services"]["scheduler"] = self.init.scheduler();
