@@ -526,9 +526,6 @@ host_columns:
       put-back: ""
       log-is-meant: { from: meant, list: replicas, show: [log] }
       old-logs-back: ""
-  - title: flags
-    on: schedulers
-    after: { way-is-open: normal, set-flags: isolated }
   - title: users
     on: schedulers
     after: { block-traffic: blocked }

@@ -69,6 +69,8 @@
 //! 17. Stored data has one door: `session::Upgrader` turns a journal's JSON into today's events, in memory, so no view and
 //!     no report knows which release wrote a record. A stored runbook is read, and not checked again. A key or a kind can be
 //!     retired (`runbook::retired`): its journals still open, and a session that needs it is not resumed.
+//! 18. A view says what is true now only from `session::Picture`, and otherwise gives the time. Front ends fill the picture
+//!     with `Command::Saw`. It allows no step: at most it makes the session repeat the checks behind a waiting page.
 //!
 //! # Words in the code
 //!
@@ -83,6 +85,7 @@
 //! | problem, remedy | what blocks the current step, and an answer to it |
 //! | side action | an action that a person chooses beside the steps. It has no undo |
 //! | look | a step that the session adds to a roll, to check the other hosts |
+//! | picture, sighting | what the cluster and its hosts were last seen to do, and one look that adds to it |
 //! | recheck | running the gates of earlier steps again, to find results that are outdated |
 //! | precondition | the part of a guard that the host checks itself, in the command that makes the change |
 //! | register | the name of a step's results. Later steps use them as `outputs.NAME` |

@@ -67,6 +67,11 @@ pub trait System: Sync {
         None
     }
 
+    /// The kind that reads a host of this cluster for the picture, with placeholders.
+    fn examine(&self, _: &Inventory) -> Option<runbook::kind::Kind> {
+        None
+    }
+
     /// Says how long earlier restores of this cluster took.
     fn outage_note(&self, _: &Inventory) -> Option<String> {
         None

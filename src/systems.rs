@@ -33,6 +33,11 @@ pub static DRILLS: DrillSetup = DrillSetup {
 
 pub static HOOKS: Hooks = Hooks {
     watch_cluster: |running| SYSTEMS.iter().find_map(|system| system.watch(running)),
+    examine: |state| {
+        SYSTEMS
+            .iter()
+            .find_map(|system| system.examine(state.inventory()))
+    },
     outage_note: |state| {
         SYSTEMS
             .iter()

@@ -20,7 +20,7 @@ mod debug_log;
 pub mod exit;
 mod forecast;
 pub mod headless;
-mod host_watch;
+pub mod host_watch;
 pub mod input_file;
 pub mod intact_copy;
 mod live_output;
@@ -52,6 +52,8 @@ use ui::{OnActivity, report::SessionReport};
 pub struct Hooks {
     /// Keeps the state of the cluster on the screen up to date, until the task is aborted.
     pub watch_cluster: fn(&run::RunningSession) -> Option<JoinHandle<()>>,
+    /// The kind with which the system reads a host for the picture, with placeholders.
+    pub examine: fn(&State) -> Option<runbook::kind::Kind>,
     /// Says how long earlier restores of this cluster took.
     pub outage_note: fn(&State) -> Option<String>,
     /// Returns another inventory for the session that follows this one.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
 use super::SharedLeader;
-use session::{Command, Event, OutputStore, Refusal, State};
+use session::{Command, Event, OutputStore, Refusal, Sighting, State};
 use text::units::Stamp;
 
 /// Whether the session can change.
@@ -72,6 +72,19 @@ impl EngineHandle {
             })
             .map_err(|_| shutdown_refusal())?;
         answer.blocking_recv().map_err(|_| shutdown_refusal())?
+    }
+
+    /// Reports a look at the cluster. A busy engine loses it, and gets the next one.
+    pub fn report(&self, sighting: Sighting, asked_at: Stamp) {
+        drop(self.requests.try_send(CommandRequest {
+            command: Command::Saw { sighting, asked_at },
+            reply: None,
+        }));
+    }
+
+    /// Reports whether the cluster serves now.
+    pub fn report_serving(&self, is_up: Option<bool>) {
+        self.report(Sighting::Cluster { is_up }, crate::system_clock());
     }
 
     /// Sends a command from an async task, and waits for the answer.

@@ -1,4 +1,4 @@
-//! The current leader and the state of the hosts, for the screen. This is never recorded, and no check uses it.
+//! The current leader and the counts of the status line, for the screen. This is never recorded, and no check uses it.
 
 use std::{
     collections::BTreeMap,
@@ -7,7 +7,6 @@ use std::{
 
 use tokio::sync::Notify;
 
-use runbook::model::HostName;
 use text::units::Stamp;
 
 /// Whether a member of the cluster leads.
@@ -44,17 +43,6 @@ pub struct LeaderDisplay {
     pub elections: u32,
     /// The number of running members.
     pub running_members: Option<RunningMembers>,
-    /// `None` while it is unknown.
-    pub serving: Option<Serving>,
-}
-
-/// Whether the cluster serves its users. An election in a cluster that is down does not change it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Serving {
-    pub is_up: bool,
-    pub since: Stamp,
-    /// True if this was the state at the first check.
-    pub began_earlier: bool,
 }
 
 impl LeaderDisplay {
@@ -70,7 +58,6 @@ impl LeaderDisplay {
             last_leader: None,
             elections: 0,
             running_members: None,
-            serving: None,
         }
     }
 }
@@ -84,56 +71,14 @@ pub struct RunningMembers {
     pub open_ports: BTreeMap<String, bool>,
 }
 
-/// What a host answered when it was last asked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HostSight {
-    /// Whether it answers; `None` if the check failed for another reason.
-    pub answers: Option<bool>,
-    /// Whether its service runs, if that is known.
-    pub runs: Option<bool>,
-    /// When it was asked.
-    pub at: Stamp,
-}
-
-pub type HostSights = BTreeMap<HostName, HostSight>;
-
 /// Shares the leader between threads. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct SharedLeader {
     latest: Arc<Mutex<(Option<LeaderDisplay>, Option<RunningMembers>)>>,
-    hosts: Arc<Mutex<HostSights>>,
     members_changed: Arc<Notify>,
-    /// The last known state, and whether it is still known.
-    serving: Arc<Mutex<(Option<Serving>, bool)>>,
 }
 
 impl SharedLeader {
-    pub fn set_host(&self, host: HostName, sight: HostSight) {
-        self.hosts
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(host, sight);
-    }
-
-    pub fn hosts(&self) -> HostSights {
-        self.hosts
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
-    }
-
-    pub fn set_serving(&self, is_up: Option<bool>, now: Stamp) {
-        let (last, is_known) = &mut *self.serving.lock().unwrap_or_else(PoisonError::into_inner);
-        *is_known = is_up.is_some();
-        if let Some(is_up) = is_up.filter(|is_up| last.is_none_or(|last| last.is_up != *is_up)) {
-            *last = Some(Serving {
-                is_up,
-                since: now,
-                began_earlier: last.is_none(),
-            });
-        }
-    }
-
     /// Replaces the leader.
     pub fn set(&self, status: LeaderDisplay) {
         self.lock().0 = Some(status);
@@ -157,11 +102,9 @@ impl SharedLeader {
 
     /// Returns the known facts; `None` if the leader is not watched.
     pub fn get(&self) -> Option<LeaderDisplay> {
-        let (last, is_known) = *self.serving.lock().unwrap_or_else(PoisonError::into_inner);
         let board = self.lock();
         board.0.clone().map(|status| LeaderDisplay {
             running_members: board.1.clone(),
-            serving: last.filter(|_| is_known),
             ..status
         })
     }
@@ -177,26 +120,6 @@ mod tests {
     use std::task::{Context, Waker};
 
     use super::*;
-
-    #[test]
-    fn an_outage_keeps_its_beginning() {
-        let board = SharedLeader::default();
-        board.set(LeaderDisplay::without_leader(
-            String::new(),
-            LeaderPhase::Waiting,
-        ));
-        let since = [
-            (1, Some(false)),
-            (2, None),
-            (3, Some(false)),
-            (4, Some(true)),
-        ]
-        .map(|(utc_ms, is_up)| {
-            board.set_serving(is_up, Stamp { utc_ms, mono_ms: 0 });
-            Some(board.get()?.serving?.since.utc_ms)
-        });
-        assert_eq!(since, [Some(1), None, Some(1), Some(4)]);
-    }
 
     #[test]
     fn only_other_members_wake_the_table_of_hosts() {

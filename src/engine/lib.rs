@@ -23,9 +23,7 @@ mod terminal;
 pub use clock::{ClockFn, system_clock};
 pub use executor::Executor;
 pub use handle::{CommandRequest, EngineHandle, NumberedEvent, SessionSnapshot, WriteAccess};
-pub use leader::{
-    HostSight, HostSights, LeaderDisplay, LeaderPhase, RunningMembers, Serving, SharedLeader,
-};
+pub use leader::{LeaderDisplay, LeaderPhase, RunningMembers, SharedLeader};
 pub use mirror::Mirror;
 pub use observe::{Observer, RereadState};
 pub use run::Engine;

@@ -4,7 +4,9 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::sync::{broadcast, mpsc, watch};
 
-use super::{CommandRequest, EngineHandle, SessionSnapshot, SharedLeader, WriteAccess};
+use super::{
+    CommandRequest, EngineHandle, SessionSnapshot, SharedLeader, WriteAccess, system_clock,
+};
 use session::{Command, OutputStore, Refusal, State};
 
 /// How often the journal is read again.
@@ -49,10 +51,15 @@ impl Observer {
     /// Follows the session until a view leaves.
     pub async fn run(mut self) {
         let mut ticks = tokio::time::interval(READ_EVERY);
+        let mut has_looked = false;
         loop {
             tokio::select! {
                 request = self.requests.recv() => {
                     let Some(request) = request else { return };
+                    if let Command::Saw { sighting, .. } = &request.command {
+                        has_looked = true;
+                        self.published.send_modify(|now| Arc::make_mut(&mut now.state).glimpse(sighting, system_clock()));
+                    }
                     let has_left = matches!(request.command, Command::Leave { .. });
                     if let Some(reply) = request.reply {
                         let why = self.published.borrow().access.why_read_only().unwrap_or_default().to_owned();
@@ -65,7 +72,11 @@ impl Observer {
                 }
                 _ = ticks.tick() => {
                     let mut snapshot = self.published.borrow().clone();
+                    let own = snapshot.state.picture.clone();
                     if (self.reread)(&mut snapshot) {
+                        if has_looked {
+                            Arc::make_mut(&mut Arc::make_mut(&mut snapshot.state).picture).take_serving_from(&own);
+                        }
                         self.published.send_replace(snapshot);
                     }
                 }

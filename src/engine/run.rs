@@ -157,6 +157,12 @@ impl Engine {
         }
         let answer = match &self.access {
             WriteAccess::Writable => self.execute(std::slice::from_ref(&request.command)),
+            // The status line goes on, also if nothing can be recorded.
+            _ if let Command::Saw { sighting, .. } = &request.command => {
+                self.state.glimpse(sighting, (self.clock)());
+                self.publish();
+                Ok(self.state.seq)
+            }
             other @ (WriteAccess::ReadOnly(_) | WriteAccess::Vacant) => Err(Refusal::NotYet(
                 other.why_read_only().unwrap_or_default().to_owned(),
             )),

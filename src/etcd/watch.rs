@@ -1,4 +1,4 @@
-//! Keeps the wizard's status line up to date. Its results are not recorded, and allow no step.
+//! Keeps the wizard's status line up to date. Its results allow no step.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 
 use driver::run::RunningSession;
-use engine::{Executor, LeaderDisplay, LeaderPhase, RunningMembers, system_clock};
+use engine::{Executor, LeaderDisplay, LeaderPhase, RunningMembers};
 use etcd_kinds::{DiagnosisOutputs, EtcdMember};
 use runbook::model::HostName;
 use session::{CheckPurpose, CheckRequest, EarlierOutputs, Finding};
@@ -22,11 +22,10 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
         .all_steps()
         .flat_map(|step| &step.actions)
         .find_map(|action| action.kind.get::<EtcdMember>())?;
-    let (executor, board, mut snapshots) = (
-        running.executor.clone()?,
-        running.handle.leader.clone(),
-        running.handle.snapshots.clone(),
-    );
+    let executor = running.executor.clone()?;
+    let handle = running.handle.clone();
+    let board = handle.leader.clone();
+    let mut snapshots = handle.snapshots.clone();
     let hosts = ui::table_hosts(&state);
     board.set(LeaderDisplay::without_leader(
         String::new(),
@@ -45,7 +44,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
             let watch = async {
                 if state.keeps_down() {
                     show("in recovery");
-                    board.set_serving(Some(false), system_clock());
+                    handle.report_serving(None);
                     return std::future::pending().await;
                 }
                 show("checking the members");
@@ -53,7 +52,7 @@ pub fn spawn(running: &RunningSession) -> Option<JoinHandle<()>> {
                     let members = join_all(hosts.iter().map(|host| serves(&*executor, host))).await;
                     board.set_running_members(describe(&members));
                     let is_up = is_up(&members).filter(|is_up| *is_up || is_whole);
-                    board.set_serving(is_up, system_clock());
+                    handle.report_serving(is_up);
                     tokio::time::sleep(INTERVAL).await;
                 }
             };

@@ -39,8 +39,6 @@ pub struct UiState {
     pub closed_phrase: Option<usize>,
     /// The record of the last accepted command. Its reply can arrive before the state that includes it.
     pub accepted_seq: u64,
-    /// What the hosts answered last.
-    pub hosts: engine::HostSights,
     /// The debrief, once a drill is over.
     pub debrief: Option<Vec<crate::DebriefLine>>,
     /// True while the page of the step is shown instead of its decision.

@@ -27,5 +27,5 @@ typed! {
     aurora_kinds => Flags Isolation LogLines StartLog Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
         Elections Leadership Quorum LogGroup LogBegin RebuiltLog LogFits OtherRestore InitializeLog EmptyLog Impact Outcome LostTasks Sweep UnknownTasks NewestBackup ReplayedBackup
         RecoveryPlans ChosenPlan NoNewFacts KillLimit ServingLeader SameState Frameworks UnlistedSchedulers
-        RestoreRoutes WriteRisks BackupLog NewLog LogsUnchanged FirstStart RecoveryMemory SchedulerDirs LogPath CanStart SchedulerRuns;
+        RestoreRoutes WriteRisks BackupLog NewLog LogsUnchanged FirstStart RecoveryMemory SchedulerDirs LogPath CanStart SchedulerRuns Examine;
 }

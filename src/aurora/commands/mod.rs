@@ -82,6 +82,10 @@ impl System for Aurora {
         is_aurora(running.state().inventory()).then(|| watch::watch_leader(running))
     }
 
+    fn examine(&self, inventory: &Inventory) -> Option<runbook::kind::Kind> {
+        is_aurora(inventory).then(|| aurora_kinds::Examine::by_inventory().into())
+    }
+
     fn outage_note(&self, inventory: &Inventory) -> Option<String> {
         Some(doctor::readiness::restores_of(&inventory.cluster).describe())
     }

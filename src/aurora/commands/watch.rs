@@ -8,7 +8,7 @@ use actions::Environment;
 use aurora::leadership::{LeaderHistory, LeaderStatus};
 use aurora_kinds::{ClusterWatch, LeaderWatch};
 use driver::run::RunningSession;
-use engine::{LeaderDisplay, LeaderPhase, SharedLeader, system_clock};
+use engine::{EngineHandle, LeaderDisplay, LeaderPhase, SharedLeader, system_clock};
 use text::clean;
 
 /// Shortest time between two counts of schedulers and tasks.
@@ -21,7 +21,8 @@ const ASK_INTERVAL: Duration = Duration::from_secs(2);
 pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
     let inventory = Arc::new(running.state().inventory().clone());
     let env = Environment::new(inventory, running.secrets.clone());
-    let board = running.handle.leader.clone();
+    let handle = running.handle.clone();
+    let board = handle.leader.clone();
     let mut snapshots = running.handle.snapshots.clone();
     tokio::spawn(async move {
         let changed = Notify::new();
@@ -45,11 +46,12 @@ pub fn watch_leader(running: &RunningSession) -> JoinHandle<()> {
                 tokio::time::sleep(RECOUNT_INTERVAL_MIN).await;
             }
         };
-        tokio::join!(counting, notifying, publish_leader(&env, &board, &changed));
+        tokio::join!(counting, notifying, publish_leader(&env, &handle, &changed));
     })
 }
 
-async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notify) {
+async fn publish_leader(env: &Environment, handle: &EngineHandle, changed: &Notify) {
+    let board = &handle.leader;
     match LeaderWatch::from_environment(env) {
         // The counts are shown without a leader, too.
         None if ClusterWatch::from_environment(env).is_some() => {
@@ -58,7 +60,7 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
                 LeaderPhase::Unwatched,
             ));
             loop {
-                board.set_serving(ClusterWatch::serves(env).await, system_clock());
+                handle.report_serving(ClusterWatch::serves(env).await);
                 tokio::time::sleep(ASK_INTERVAL).await;
             }
         }
@@ -72,7 +74,7 @@ async fn publish_leader(env: &Environment, board: &SharedLeader, changed: &Notif
                     {
                         changed.notify_one();
                     }
-                    board.set_serving(serves(history, board), status.last_checked);
+                    handle.report_serving(serves(history, board));
                     board.set(status);
                 }
             };
@@ -130,6 +132,5 @@ fn leader_status(history: &LeaderHistory) -> Option<LeaderDisplay> {
         last_leader: before.map(|span| clean::line(span.status.summary()).to_string()),
         elections: history.elections(),
         running_members: None,
-        serving: None,
     })
 }

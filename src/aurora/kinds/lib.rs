@@ -55,6 +55,7 @@ actions::kinds! {
     "backups" = Backups in backup_files::backups: "Read all backups in a directory.",
     "local_backups" = LocalBackups in backup_files::local_backups: "Read the backups that `--backup` has named.",
     "scheduler_dirs" = SchedulerDirs in schedulers::scheduler_dirs: "Create or check the directories of a scheduler.",
+    "examine" = Examine in schedulers::examine: "Read the facts of a host that the wizard keeps up to date.",
     "scheduler_runs" = SchedulerRuns in schedulers::scheduler_runs: "Find out whether a scheduler is stopped, or already serves.",
     "can_start" = CanStart in can_start: "Check that each scheduler can start.",
     "log_path" = LogPath in log::log_path: "Check which directory the scheduler uses for its log.",

@@ -319,7 +319,12 @@ impl Dialogue {
 
     /// Prints the leader and the number of running schedulers, if they have changed.
     fn print_cluster_status(&mut self) {
-        let text = self.handle.leader.get().map(|seen| cluster_text(&seen));
+        let state = self.handle.snapshots.borrow().state.clone();
+        let text = self
+            .handle
+            .leader
+            .get()
+            .map(|seen| cluster_text(&state, &seen));
         if let Some(text) = text.filter(|text| self.cluster_status.as_ref() != Some(text)) {
             self.print(&text);
             self.cluster_status = Some(text);

@@ -243,6 +243,9 @@ pub struct KindFacts<'a> {
     pub keeps_block: bool,
     /// True if it only protects the start of a service, and no other action.
     pub guards_only_starts: bool,
+    /// True if it says what its step would do with a service that runs already. As the first action, it also runs while the
+    /// step's page waits.
+    pub foretells_start: bool,
     /// The earlier state with which it compares data, as a text with a placeholder.
     pub unchanged_since: Option<&'a Text>,
     /// True if a service with this change must not be found by its users.

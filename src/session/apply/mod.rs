@@ -90,9 +90,15 @@ impl State {
 
     /// Applies one event.
     pub fn apply(&mut self, at: Stamp, event: &Event) -> ApplyResult {
+        // A look is no progress of the session.
+        if let Event::Glimpsed { sighting, is_news } = event {
+            self.apply_sighting(sighting, *is_news, false, at);
+            return Ok(());
+        }
         if self.is_over() && !event.is_allowed_after_end() {
             return Err(ApplyError::Over);
         }
+        self.follow_picture(at, event);
         self.follow_interruption(event);
         self.follow_resumption(at, event)?;
         self.dispatch(at, event)?;
@@ -307,6 +313,9 @@ impl State {
             } => {
                 self.watched(step, warning.as_ref());
                 self.watch_reminders.extend(reminder.clone());
+            }
+            Event::Seen { sighting, is_news } | Event::Glimpsed { sighting, is_news } => {
+                self.apply_sighting(sighting, *is_news, event.is_durable(), at);
             }
             Event::ForecastExpected => self.forecast = crate::Forecast::Expected,
             Event::Forecast { warnings } => self.forecast = crate::Forecast::Made(warnings.clone()),

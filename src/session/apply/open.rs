@@ -112,6 +112,7 @@ impl State {
             foresight: None,
             has_taken_offer: false,
             unenforced_blocks: Vec::new(),
+            picture: Arc::default(),
             warnings: std::collections::BTreeMap::new(),
             watch_reminders: std::collections::BTreeSet::new(),
             barred_hosts: BTreeSet::new(),

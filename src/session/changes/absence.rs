@@ -164,12 +164,11 @@ impl State {
         is_own.then(|| format!("every {service} was stopped when the session was left"))
     }
 
-    /// True if this is a start, and the stop before leaving has ended it.
-    pub fn was_stopped_at_leave(&self, change: &ServiceChange) -> bool {
-        let mut changes = self.service_changes.iter();
-        change.is_start
-            && self.stopped_at_leave.contains(&change.host)
-            && changes.rfind(|last| last.host == change.host) == Some(change)
+    /// The starts that the stop before leaving has ended, in the order of their hosts.
+    pub fn starts_ended_at_leave(&self) -> Vec<&ServiceChange> {
+        let last_on = |host| self.service_changes.iter().rfind(|last| &last.host == host);
+        let last = self.stopped_at_leave.iter().filter_map(last_on);
+        last.filter(|change| change.is_start).collect()
     }
 
     /// An attempt to unblock may work although nobody sees its result.

@@ -119,7 +119,8 @@ impl State {
             .iter()
             .find(|change| !change.is_start && !change.changed_nothing)?;
         let since = self.downtime().map_or(first.started_at, |(since, _)| since);
-        Some((&first.service, since, self.served_again_at()))
+        let served = self.served_again_at().map(|at| self.first_seen_up(at));
+        Some((&first.service, since, served))
     }
 
     /// Since when the cluster is down because of this session, or was found down by it; and whether it still is. A
@@ -172,6 +173,21 @@ impl State {
     /// True if a service that this session has stopped has to be stopped again.
     pub(crate) fn has_outdated_stop(&self) -> bool {
         self.last_stops().any(|stop| stop.must_repeat)
+    }
+
+    /// Names the hosts on which the picture has the service running, although this session has stopped it last.
+    pub(crate) fn describe_seen_running(&self) -> Option<String> {
+        let service = self.main_service()?;
+        let stops = self
+            .last_stops()
+            .filter(|stop| stop.service == service && self.is_seen_running(&stop.host));
+        let hosts: BTreeSet<_> = stops.map(|stop| stop.host.as_str()).collect();
+        (!hosts.is_empty()).then(|| {
+            format!(
+                "The {service} was found running again on {}.",
+                Vec::from_iter(hosts).join(", ")
+            )
+        })
     }
 
     /// The stops that no start has followed, on the included hosts.
@@ -234,7 +250,9 @@ impl State {
             let mut changes = self.open_changes();
             changes.any(|entry| entry.host == stop.host && entry.kind.starts_service())
         };
-        let stops = self.last_stops().filter(|stop| !has_undo(stop));
+        let stops = self
+            .last_stops()
+            .filter(|stop| !has_undo(stop) && !self.is_seen_running(&stop.host));
         // A service that was down before is not the work of this session.
         let was_running = |stop: &&ServiceChange| {
             let own = self.service_changes.iter().rev();

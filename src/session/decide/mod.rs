@@ -92,6 +92,11 @@ pub fn decide(state: &State, now: Stamp, command: &Command) -> Result<Decision, 
         events: Vec::new(),
         effects: Vec::new(),
     };
+    // A look moves no step on, and is of use after the end, too.
+    if matches!(command, Command::Saw { .. }) {
+        draft.execute(command)?;
+        return Ok(draft.into_decision());
+    }
     if state.is_over() {
         match command {
             Command::Note { .. }
@@ -295,6 +300,7 @@ impl<'a> DecisionDraft<'a> {
                 pid,
                 asks_first,
             } => self.resume(operator, machine, version, *pid, *asks_first),
+            Command::Saw { sighting, asked_at } => self.saw(sighting, *asked_at),
             Command::ClockJumped { by_ms } => self.clock_jumped(*by_ms),
             Command::Finished { attempt, outcome } => self.attempt_finished(*attempt, outcome),
             Command::Checked { purpose, report } => self.check_finished(purpose, report),

@@ -161,7 +161,7 @@ impl DecisionDraft<'_> {
     }
 
     /// Checks the results of earlier steps again, if later ones rely on them.
-    pub(super) fn recheck(&mut self) {
+    pub(crate) fn recheck(&mut self) {
         let gates: Vec<_> = self.state.gates_to_recheck().collect();
         for (step, host, gate) in gates {
             self.recheck_gate(&step, &host, gate, 0);

@@ -40,6 +40,10 @@ pub enum OutageStatus {
     Unconfirmed,
     /// A check has seen it serve at this time.
     Ended(Stamp),
+    /// It has served since this time, although the session keeps it down, or has not checked it yet.
+    SeenUp(Stamp),
+    /// It had ended, and the cluster has been down again since this time.
+    DownAgain(Stamp),
 }
 
 impl Outage {
@@ -78,10 +82,11 @@ impl State {
                 .filter(|_| self.relevant_drift().next().is_none())
         };
         let status = match (served, stopped) {
+            _ if let Some(status) = self.status_in_picture(served) => status,
             _ if self.keeps_down() && self.may_have_been_started() => OutageStatus::Unconfirmed,
             _ if self.keeps_down() => OutageStatus::Kept,
             (_, None) => OutageStatus::Found,
-            (Some(at), _) => OutageStatus::Ended(at),
+            (Some(at), _) => OutageStatus::Ended(self.first_seen_up(at)),
             (None, _) => OutageStatus::Unconfirmed,
         };
         Some(Outage {
@@ -89,6 +94,30 @@ impl State {
             is_older: since == self.session.opened_at,
             status,
         })
+    }
+
+    /// What the picture says against the session's own record. `served` is when a check has found the cluster up.
+    fn status_in_picture(&self, served: Option<Stamp>) -> Option<OutageStatus> {
+        let (seen, _) = self.picture.serving().filter(|_| !self.is_over())?;
+        match served.filter(|_| !self.keeps_down()) {
+            Some(at) => (!seen.is_up && seen.since.utc_ms > at.utc_ms && !seen.began_earlier)
+                .then_some(OutageStatus::DownAgain(seen.since)),
+            None => (seen.is_up && self.is_after_stops(seen.since))
+                .then_some(OutageStatus::SeenUp(seen.since)),
+        }
+    }
+
+    fn is_after_stops(&self, at: Stamp) -> bool {
+        let mut stops = self.stop_times().into_iter();
+        stops.all(|(_, finished)| finished < at.utc_ms)
+    }
+
+    /// The picture can have the cluster up long before the session gets to its own check.
+    pub(crate) fn first_seen_up(&self, checked: Stamp) -> Stamp {
+        match self.picture.came_up_at() {
+            Some(at) if at.utc_ms < checked.utc_ms && self.is_after_stops(at) => at,
+            _ => checked,
+        }
     }
 
     /// Says since when the cluster is down, while this session keeps it down.
@@ -104,6 +133,7 @@ impl State {
     pub fn tense_at(&self, now: Stamp) -> Tense {
         let is_recent = match self.cluster_health().filter(|_| self.is_over()) {
             Some(health) => clock_difference_ms(health.checked_at.utc_ms, now.utc_ms) < PRESENT_MS,
+            None if self.picture.serving().is_some() || self.keeps_down() => true,
             None => (self.serving_since.zip(self.resumed_at))
                 .is_none_or(|(seen, resumed)| seen.utc_ms >= resumed.utc_ms),
         };
@@ -139,6 +169,23 @@ impl State {
             (OutageStatus::Ended(at), Tense::Past) => {
                 format!("{}, {cluster} was UP{down_for}.", on_date(at))
             }
+            (OutageStatus::SeenUp(at), _) => {
+                let is_foreign = self.keeps_down() && !self.may_have_been_started();
+                let who = only_if(is_foreign, " This session has not started it.");
+                match tense {
+                    Tense::Present => format!(
+                        "{cluster} is UP, first seen at {}.{who}",
+                        time_of_day(at.utc_ms)
+                    ),
+                    Tense::Past => format!("{}, {cluster} was UP.{who}", on_date(at)),
+                }
+            }
+            (OutageStatus::DownAgain(at), Tense::Present) => {
+                format!("{cluster} is DOWN again since {}.", time_of_day(at.utc_ms))
+            }
+            (OutageStatus::DownAgain(at), Tense::Past) => {
+                format!("{}, {cluster} was DOWN again.", on_date(at))
+            }
             (OutageStatus::Unconfirmed, _) if self.keeps_down() => {
                 format!("{cluster} was stopped, and may have been started again.")
             }
@@ -146,7 +193,12 @@ impl State {
                 format!("{cluster} was started again, but no check shows that it is up.")
             }
             (OutageStatus::Found, _) => format!("{cluster} was found DOWN."),
-            (OutageStatus::Kept, _) => self.describe_downtime()? + ".",
+            (OutageStatus::Kept, Tense::Past) => format!(
+                "{}, {cluster} was DOWN, since {}.",
+                on_date(self.last_driven_at()),
+                outage?.describe_start()
+            ),
+            (OutageStatus::Kept, Tense::Present) => self.describe_downtime()? + ".",
         })
     }
 }

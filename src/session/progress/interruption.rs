@@ -55,10 +55,7 @@ impl State {
     /// After the stop before leaving, only the steps before the start count.
     pub fn describe_progress(&self) -> Option<String> {
         let context = RenderContext::local(self);
-        let ended =
-            (self.service_changes.iter()).filter(|change| self.was_stopped_at_leave(change));
-        let mut ended: Vec<_> = ended.collect();
-        ended.sort_by_key(|start| &start.host);
+        let ended = self.starts_ended_at_leave();
         let stopped = ended.first().map(|first| {
             let hosts: Vec<_> = ended.iter().map(|start| start.host.as_str()).collect();
             format!("The {} is stopped on {}.", first.service, hosts.join(", "))
@@ -67,6 +64,7 @@ impl State {
             .iter()
             .filter_map(|start| self.position(&start.step))
             .min();
+        let running = self.describe_seen_running();
         let reached = self.steps_with_models().filter(|(step, _)| {
             (step.is_done() || step.was_done && !step.is_closed())
                 && end.is_none_or(|end| self.position(&step.id) < Some(end))
@@ -79,6 +77,7 @@ impl State {
             .skip_while(|(step, _)| step.id != last.id);
         let holds = !self.has_begun_undo(&last.id)
             && !self.has_outdated_stop()
+            && running.is_none()
             && !later.any(|(step, model)| model.leaves.is_some() && self.is_half_done(step));
         let point = self.point_of_no_return();
         let permanent = point.and_then(|(model, happened)| match happened {
@@ -92,7 +91,7 @@ impl State {
             self.is_half_done(step) && !is_told
         });
         let begun = begun.map(|step| format!("“{}” has begun.", self.step_title(&step.id)));
-        let parts = [permanent, holds.then_some(text), stopped, begun];
+        let parts = [permanent, holds.then_some(text), stopped, running, begun];
         let parts: Vec<_> = parts.into_iter().flatten().collect();
         (!parts.is_empty()).then(|| parts.join(" "))
     }

@@ -59,8 +59,8 @@ impl State {
             .collect()
     }
 
-    /// A later start or stop on a host can change whatever was seen there. Only a result that is relied on is checked
-    /// again, and so stays.
+    /// A later start or stop on a host, or a change by someone else, can change whatever was seen there. Only a result that
+    /// is relied on is checked again, and so stays.
     pub fn standing_proofs<'a>(&'a self, step: &'a StepState) -> Vec<Proof<'a>> {
         let mut proofs = self.proofs_of(step);
         if self.is_relied_on(step) {
@@ -76,10 +76,12 @@ impl State {
         for proof in proofs.iter_mut().filter(|proof| proof.has_passed()) {
             let seen_ms = proof.at.map(|at| at.utc_ms);
             proof.hosts.retain(|host| {
-                !later.iter().any(|change| {
-                    Some(change.finished_at.utc_ms) >= seen_ms
-                        && (change.host == **host || host.as_str() == LOCAL)
-                })
+                let has_news = proof.at.is_some_and(|at| self.picture.has_news(host, at));
+                !has_news
+                    && !later.iter().any(|change| {
+                        Some(change.finished_at.utc_ms) >= seen_ms
+                            && (change.host == **host || host.as_str() == LOCAL)
+                    })
             });
         }
         proofs.retain(|proof| !proof.hosts.is_empty());

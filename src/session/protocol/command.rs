@@ -171,6 +171,12 @@ pub enum Command {
         name: String,
         inventory: Box<Inventory>,
     },
+    /// A front end has looked at the cluster.
+    Saw {
+        sighting: crate::Sighting,
+        /// When the look began.
+        asked_at: crate::Stamp,
+    },
     /// The wall clock has jumped.
     ClockJumped {
         /// By how many milliseconds.

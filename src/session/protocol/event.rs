@@ -307,6 +307,19 @@ pub enum Event {
         /// What the warning leaves to do at the end.
         reminder: Option<String>,
     },
+    /// A look at the cluster has found something else than the last one in the journal.
+    Seen {
+        sighting: crate::Sighting,
+        /// True if something other than this session has changed a host.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_news: bool,
+    },
+    /// Any other look. It is never written.
+    #[serde(skip)]
+    Glimpsed {
+        sighting: crate::Sighting,
+        is_news: bool,
+    },
     /// The actions will be predicted before the first change.
     ForecastExpected,
     /// The session pauses before each item of the checklist, until it is resumed.
@@ -478,6 +491,9 @@ impl Event {
 
     /// True for events that are in the journal.
     pub fn is_durable(&self) -> bool {
-        !matches!(self, Self::Refreshed { .. } | Self::BlockLeft(_))
+        !matches!(
+            self,
+            Self::Refreshed { .. } | Self::BlockLeft(_) | Self::Glimpsed { .. }
+        )
     }
 }

@@ -122,6 +122,7 @@ pub struct State {
     pub(crate) given_up: Vec<(StepId, String)>,
     /// The team's steps whose changes a pause has undone.
     pub(crate) undone_at_pause: Vec<StepId>,
+    pub picture: Arc<crate::Picture>,
     /// When a passing gate last found it serving.
     pub gate_saw_serving_at: Option<Stamp>,
     pub(crate) watch_stops: Vec<crate::changes::watch_stops::WatchStop>,

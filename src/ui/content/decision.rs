@@ -230,6 +230,12 @@ fn warnings(state: &State, pending: PendingDecision<'_>) -> Vec<String> {
     } = pending;
     let mut all = Vec::from_iter(why_asked_again(state, pending));
     all.extend(RenderContext::local(state).render_known_lines(decision.costs.as_ref()));
+    let running = crate::drawing::compose::grouped(state.findings_before_start());
+    all.extend(
+        running
+            .into_iter()
+            .map(|(seen, hosts)| format!("{}: {seen}.", model::host_list(&hosts))),
+    );
     all.extend(state.absent_hosts_warning(model));
     all.extend(state.overrides_warning(model));
     // Only the next decision repeats a failed message. The checklist and the last page keep it.

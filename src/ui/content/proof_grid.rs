@@ -3,7 +3,7 @@
 use crate::drawing::compose::{grouped, unique};
 use engine::LeaderDisplay;
 use runbook::model::{Danger, HostName, LOCAL, Step, StepId, Target};
-use session::{Finding, Proof, ProofResult, RenderContext, State};
+use session::{Finding, Proof, ProofResult, RenderContext, Stamp, State};
 
 /// If the runbook names no rows, this many steps get one.
 const ROWS_MAX: usize = 3;
@@ -14,6 +14,8 @@ pub struct ProofGrid<'a> {
     /// Every check that has not passed.
     pub open: Vec<Proof<'a>>,
     pub passed: usize,
+    /// When the oldest of them has passed.
+    pub oldest: Option<Stamp>,
     /// The number of checks that run after the confirmation, right before the action.
     pub guards: usize,
 }
@@ -48,6 +50,10 @@ impl<'a> ProofGrid<'a> {
             rows,
             open,
             passed: passed.len(),
+            oldest: passed
+                .iter()
+                .filter_map(|proof| proof.at)
+                .min_by_key(|at| at.utc_ms),
             guards: model.guard.len(),
         }
     }

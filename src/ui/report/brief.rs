@@ -4,7 +4,7 @@
 //! next, what is at risk, how to take over.
 
 use super::{
-    course::{Course, LISTED_MAX},
+    course::LISTED_MAX,
     findings::OutcomeFinding,
     status::{SessionSummary, StatusReport},
 };
@@ -50,7 +50,7 @@ pub fn write(account: &StatusReport) -> String {
     };
     let mut lines = vec![
         line(&format!("{}:", course.cluster), what),
-        cluster_line(summary, course),
+        cluster_line(summary),
         line("to come", summary.next_event.clone().unwrap_or_default()),
         ending_line(summary),
         line(
@@ -80,20 +80,22 @@ pub fn write(account: &StatusReport) -> String {
     lines.concat()
 }
 
-fn cluster_line(summary: &SessionSummary, course: &Course) -> String {
+fn cluster_line(summary: &SessionSummary) -> String {
     let uptime = summary.uptime.clone().unwrap_or_default();
+    let label = match summary.tense {
+        Tense::Present => "now",
+        Tense::Past => "cluster",
+    };
     if summary.keeps_down() {
-        let runs = course.is_driven || !course.is_practice;
-        let rest = only_if(runs, "; what is already running keeps running");
-        return line(
-            "now",
-            format!("{uptime} It stays down until this session continues{rest}."),
-        );
+        let rest = match summary.tense {
+            Tense::Present => {
+                "It stays down until this session continues; what is already running keeps running."
+            }
+            Tense::Past => "This session starts it only if someone resumes it.",
+        };
+        return line(label, format!("{uptime} {rest}"));
     }
-    match summary.tense {
-        Tense::Present => line("now", uptime),
-        Tense::Past => line("cluster", uptime),
-    }
+    line(label, uptime)
 }
 
 /// Findings with the same subject share a line, unless each is a piece of work with its own commands.

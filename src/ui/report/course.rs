@@ -165,6 +165,7 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
     if let Some(last) = state.service_changes.last() {
         // The last start or stop on each host counts.
         let mut by_host = BTreeMap::new();
+        let ended_at_leave = state.starts_ended_at_leave();
         for change in state.service_changes.iter() {
             if change.service == last.service && state.exclusion(&change.host).is_none() {
                 let how = match (change.is_start, change.changed_nothing) {
@@ -175,7 +176,8 @@ fn describe_services(state: &State, summary: &SessionSummary, now: Stamp) -> Str
                             "MAY RUN"
                         }
                     }
-                    _ if state.was_stopped_at_leave(change) => "was STOPPED before leaving",
+                    (false, _) if state.is_seen_running(&change.host) => "was found RUNNING",
+                    _ if ended_at_leave.contains(&change) => "was STOPPED before leaving",
                     (true, _) if change.must_repeat => "has to be started again",
                     (false, _) if change.must_repeat => "MAY RUN, and has to be stopped again",
                     (true, false) => "was started by this session",

@@ -243,6 +243,9 @@ fn describe_session_event(names: &dyn EventNames, event: &Event) -> String {
             "the watch of “{}” has no warning",
             names.state().step_title(step)
         ),
+        Event::Seen { sighting, .. } | Event::Glimpsed { sighting, .. } => {
+            describe_sighting(names.state(), sighting)
+        }
         Event::ForecastExpected => {
             "the actions will be predicted before the first change".to_owned()
         }
@@ -415,5 +418,33 @@ pub fn outcome_message(outcome: &Outcome) -> &str {
         | Outcome::Failed { why, .. }
         | Outcome::InDoubt { why }
         | Outcome::Cancelled { why } => why,
+    }
+}
+
+fn describe_sighting(state: &State, sighting: &session::Sighting) -> String {
+    use session::Sighting::{BeforeStart, Cluster, Host};
+    let cluster = &state.inventory().cluster;
+    match sighting {
+        Cluster { is_up: Some(true) } => format!("{cluster} is seen up"),
+        Cluster { is_up: Some(false) } => format!("{cluster} is seen down"),
+        Cluster { is_up: None } => format!("it is unknown whether {cluster} is up"),
+        BeforeStart { host, seen } => format!("before the start on {host}: {seen}"),
+        Host { host, facts } => {
+            let service = state.main_service().unwrap_or("service");
+            let mut parts = vec![match (facts.answers, facts.runs) {
+                (_, Some(true)) => format!("the {service} runs"),
+                (_, Some(false)) => format!("the {service} does not run"),
+                (Some(true), None) => "it answers".to_owned(),
+                (Some(false), None) => "it does not answer".to_owned(),
+                (None, None) => "its state is unknown".to_owned(),
+            }];
+            parts.extend(
+                facts
+                    .cells
+                    .iter()
+                    .map(|(title, text)| format!("{title}: {text}")),
+            );
+            format!("seen on {host}: {}", parts.join("; "))
+        }
     }
 }

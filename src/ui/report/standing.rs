@@ -1,12 +1,13 @@
-//! The part of the account that the status line shows. It is built on its own, because every frame needs it, and because
-//! the live watch feeds it.
+//! The part of the account that the status line shows. It is built on its own, because every frame needs it.
 
-use engine::{LeaderDisplay, LeaderPhase, Serving};
+use engine::{LeaderDisplay, LeaderPhase};
 use runbook::kind::Role;
-use session::{Happened, OutageStatus, Stamp, State, UndoStatus};
+use session::{Happened, OutageStatus, Serving, Stamp, State, UndoStatus};
 
 /// Older findings may be out of date. This is three times the interval between two checks.
 const STALE_MS: u64 = 6_000;
+/// The same for the picture, whose slowest source is asked every five seconds.
+const PICTURE_STALE_MS: u64 = 15_000;
 
 pub struct Standing {
     /// Whether the cluster is up now, and since when; `None` if that is unknown. No page may say more.
@@ -27,9 +28,9 @@ pub enum UndoOutlook {
 }
 
 impl Standing {
-    pub fn new(state: &State, watch: Option<&LeaderDisplay>, now: Stamp) -> Self {
+    pub fn new(state: &State, now: Stamp) -> Self {
         Self {
-            service: service(state, recent_look(state, watch, now)),
+            service: service(state, recent_look(state, now)),
             undo: undo_outlook(state),
         }
     }
@@ -39,10 +40,11 @@ pub fn is_stale(watch: &LeaderDisplay, now: Stamp) -> bool {
     watch.phase != LeaderPhase::Unwatched && now.since(watch.last_checked) > STALE_MS
 }
 
-fn recent_look(state: &State, watch: Option<&LeaderDisplay>, now: Stamp) -> Option<Serving> {
-    let watched = watch
-        .filter(|watch| !is_stale(watch, now))
-        .and_then(|watch| watch.serving);
+fn recent_look(state: &State, now: Stamp) -> Option<Serving> {
+    let watched = match state.picture.serving() {
+        Some((serving, at)) if now.since(at) <= PICTURE_STALE_MS => Some(serving),
+        _ => None,
+    };
     // A check of the session can see a start some seconds before the watch does.
     if let Some(since) = state.gate_saw_serving_at
         && now.since(since) <= STALE_MS
@@ -61,8 +63,12 @@ fn recent_look(state: &State, watch: Option<&LeaderDisplay>, now: Stamp) -> Opti
 /// A recent look decides. The record adds the time before this process began to watch.
 fn service(state: &State, look: Option<Serving>) -> Option<Serving> {
     let outage = state.cluster_outage();
-    let Some(outage) = outage.filter(|outage| !matches!(outage.status, OutageStatus::Ended(_)))
-    else {
+    let Some(outage) = outage.filter(|outage| {
+        !matches!(
+            outage.status,
+            OutageStatus::Ended(_) | OutageStatus::DownAgain(_)
+        )
+    }) else {
         return look;
     };
     let is_longer = match look {

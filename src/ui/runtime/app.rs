@@ -628,7 +628,6 @@ impl App {
     }
 
     fn draw(&mut self) -> io::Result<()> {
-        self.ui.hosts = self.leader_board.hosts();
         self.with_ui(handlers::prepare_frame);
         let theme = self.options.theme;
         let situation = Situation {

@@ -6,7 +6,7 @@ use crossterm::event::KeyCode;
 
 use super::decisions::{choice, working};
 use crate::keys::handlers::UiRequest;
-use engine::{LeaderDisplay, LeaderPhase, Serving, WriteAccess};
+use engine::{LeaderDisplay, LeaderPhase, WriteAccess};
 use session::StepStatus;
 
 #[test]
@@ -94,15 +94,12 @@ fn an_old_finding_says_neither_up_nor_down() {
     let mut fixture = choice();
     fixture.leader = Some(LeaderDisplay {
         last_checked: fixture.now,
-        serving: Some(Serving {
-            is_up: false,
-            since: fixture.now,
-            began_earlier: true,
-        }),
         ..LeaderDisplay::without_leader("s1 elected".to_owned(), LeaderPhase::Elected)
     });
+    let down = session::Sighting::Cluster { is_up: Some(false) };
+    fixture.state.glimpse(&down, fixture.now);
     fixture.wait(5_000);
     fixture.assert_shows("DOWN for over 5s │ nothing changed │ s1 elected");
-    fixture.wait(5_000);
+    fixture.wait(15_000);
     fixture.assert_shows("up or down: unknown");
 }

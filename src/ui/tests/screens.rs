@@ -91,7 +91,6 @@ fn leader() -> Fixture {
         last_checked: confirmed,
         last_leader: before,
         elections: 2,
-        serving: None,
         running_members: None,
     });
     fixture.wait(2_000);
@@ -116,7 +115,6 @@ fn leader_unknown() -> Fixture {
         last_checked: confirmed,
         last_leader: before,
         elections: 2,
-        serving: None,
         running_members: None,
     });
     fixture

@@ -57,7 +57,6 @@ fn at(step: &str, found: &[(&str, &str, Value)]) -> Fixture {
         host: None,
         last_leader: None,
         elections: 0,
-        serving: None,
         running_members: beside.map(|description| engine::RunningMembers {
             has_failed: description.contains("DOWN"),
             open_ports: HOSTS.map(|host| (host.to_owned(), host != "s3")).into(),
@@ -235,12 +234,14 @@ fn the_table_of_hosts_never_contradicts_the_status_line() {
     let mut fixture = at("stop-schedulers", &[]);
     fixture.size = (80, 40);
     for (host, runs) in HOSTS.into_iter().zip([true, false, true]) {
-        let sight = engine::HostSight {
+        let facts = session::HostFacts {
             answers: Some(true),
             runs: Some(runs),
-            at: fixture.now,
+            ..session::HostFacts::default()
         };
-        fixture.ui.hosts.insert(host.into(), sight);
+        let host = host.into();
+        let sighting = session::Sighting::Host { host, facts };
+        fixture.state.glimpse(&sighting, fixture.now);
     }
     shows(
         &mut fixture,

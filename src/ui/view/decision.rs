@@ -95,7 +95,12 @@ fn lay_out(
         timeline::write(&decision.proof.timeline, &mut doc);
     }
     if let Some(grid) = &decision.proof.grid {
-        proof_grid::write(grid, room > Room::Tight, &mut doc);
+        proof_grid::write(
+            grid,
+            room > Room::Tight,
+            Some(scene.situation.now),
+            &mut doc,
+        );
     }
     doc.gap();
     write_input(state, pending, decision, entries, &mut doc);
@@ -156,7 +161,7 @@ pub fn question_text(state: &State, id: &StepId, width: u16) -> String {
             let decision = Decision::new(state, pending, None);
             write_situation(state, pending, &decision, Room::Usual, doc);
             if let Some(grid) = &decision.proof.grid {
-                proof_grid::write(grid, true, doc);
+                proof_grid::write(grid, true, None, doc);
             }
             doc.gap();
             write_input(state, pending, &decision, ENTRIES_AS_TEXT, doc);

@@ -10,6 +10,7 @@ use crate::{
     content::model,
     drawing::{
         canvas::{Canvas, GAP, right_of},
+        compose::unique,
         theme::TextRole,
     },
 };
@@ -18,7 +19,7 @@ use runbook::{
     model::{HostName, Target},
     overview::{HostCell, HostColumn},
 };
-use session::{Finding, RenderContext, State, StepRow, UndoStatus};
+use session::{Finding, RenderContext, State, StepRow, StepState, UndoStatus};
 use text::compose::{JoinExt, only_if};
 
 /// Of more hosts, those with a problem come first, and the others are counted.
@@ -62,7 +63,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         {
             Some(true)
         } else {
-            scene.ui.hosts.get(host)?.answers
+            state.picture.host(host)?.facts.answers
         }
     };
     let mut hosts = table_hosts(state);
@@ -76,13 +77,13 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     }
     let times = hosts
         .iter()
-        .filter_map(|host| Some(scene.situation.now.since(scene.ui.hosts.get(host)?.at)));
+        .filter_map(|host| Some(scene.situation.now.since(state.picture.host(host)?.at)));
     if let Some(age) = times.max() {
         title = format!("{title}, checked {} ago", model::duration_in_seconds(age));
     }
-    let mut columns: Vec<(&str, Vec<Cell>)> = Vec::new();
-    let mut add = |heading, cell: &dyn Fn(&HostName) -> Cell| {
-        columns.push((heading, hosts.iter().map(cell).collect()));
+    let mut columns: Vec<(String, Vec<Cell>)> = Vec::new();
+    let mut add = |heading: &str, cell: &dyn Fn(&HostName) -> Cell| {
+        columns.push((heading.to_owned(), hosts.iter().map(cell).collect()));
     };
     add("", &|host| {
         let (symbol, role) = match health(state, host) {
@@ -102,8 +103,12 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     add(state.main_service().unwrap_or_default(), &|host| {
         service_cell(scene, host, answers(host))
     });
+    let seen = hosts.iter().filter_map(|host| state.picture.host(host));
+    for title in unique(seen.flat_map(|seen| seen.facts.cells.keys())) {
+        add(title, &|host| seen_cell(state, host, title));
+    }
     for column in &state.runbook().host_columns {
-        add(&column.title, &|host| {
+        add(&dated_title(scene, column, &hosts), &|host| {
             let is_old = answers(host) == Some(false) || state.exclusion(host).is_some();
             match column_value(state, column, host).unwrap_or_default() {
                 (value, _) if is_old && !value.is_empty() => {
@@ -139,7 +144,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     columns.retain(|(_, cells)| cells.iter().any(|(text, _)| !text.is_empty()));
     let mut rest = canvas.draw_panel(area, &title);
     for (heading, mut cells) in columns {
-        cells.insert(0, (heading.to_owned(), TextRole::Dim));
+        cells.insert(0, (heading.clone(), TextRole::Dim));
         let width = cells
             .iter()
             .map(|(text, _)| text.width())
@@ -157,9 +162,36 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     }
 }
 
+fn seen_cell(state: &State, host: &HostName, title: &str) -> Cell {
+    let Some(seen) = state.picture.host(host) else {
+        return (String::new(), TextRole::Dim);
+    };
+    match seen.facts.cells.get(title) {
+        _ if seen.is_outdated || state.is_changing(host) => ("checking".to_owned(), TextRole::Dim),
+        Some(text) => (text.clone(), TextRole::Plain),
+        None => ("unknown".to_owned(), TextRole::Dim),
+    }
+}
+
+/// A runbook's column has what steps have found or done, so its heading has the age of its oldest cell.
+fn dated_title(scene: Scene<'_>, column: &HostColumn, hosts: &[HostName]) -> String {
+    let state = scene.state();
+    let steps = hosts
+        .iter()
+        .filter_map(|host| last_step_of(state, column, host));
+    let times = steps.filter_map(|(step, _)| step.closed_at.or(step.started_at));
+    match times.map(|at| scene.situation.now.since(at)).max() {
+        Some(age) => format!("{}, {} ago", column.title, model::duration_in_seconds(age)),
+        None => column.title.clone(),
+    }
+}
+
 fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cell {
     let state = scene.state();
-    let seen = scene.ui.hosts.get(host).map(|sight| (sight.at, sight.runs));
+    let seen = state
+        .picture
+        .host(host)
+        .map(|seen| (seen.at, seen.facts.runs));
     let changed = state
         .service_changes
         .iter()
@@ -228,12 +260,12 @@ fn health(state: &State, host: &HostName) -> Option<Finding> {
         .find(|worst| findings.contains(worst))
 }
 
-/// The text of a cell, and the member `fit` of its entry.
-fn column_value(
-    state: &State,
-    column: &HostColumn,
+/// The last step of a column that is done for the host, and was not undone.
+fn last_step_of<'a>(
+    state: &'a State,
+    column: &'a HostColumn,
     host: &HostName,
-) -> Option<(String, Option<Finding>)> {
+) -> Option<(&'a StepState, &'a HostCell)> {
     state
         .inventory()
         .groups_of(host)
@@ -256,11 +288,21 @@ fn column_value(
         });
         state.position(id).filter(|_| is_done && !is_undone)
     };
-    let (_, cell) = column
+    let (_, id, cell) = column
         .after
         .iter()
-        .filter_map(|(id, cell)| Some((counts(id)?, cell)))
-        .max_by_key(|(position, _)| *position)?;
+        .filter_map(|(id, cell)| Some((counts(id)?, id, cell)))
+        .max_by_key(|(position, ..)| *position)?;
+    Some((state.step(id)?, cell))
+}
+
+/// The text of a cell, and the member `fit` of its entry.
+fn column_value(
+    state: &State,
+    column: &HostColumn,
+    host: &HostName,
+) -> Option<(String, Option<Finding>)> {
+    let (_, cell) = last_step_of(state, column, host)?;
     let context = RenderContext::new(state, host);
     match cell {
         HostCell::Text(text) => Some((context.render(text).ok()?, None)),

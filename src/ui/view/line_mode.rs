@@ -100,15 +100,17 @@ pub fn tables_text(state: &State) -> String {
 }
 
 /// Describes the leader, and how much of the cluster is up.
-pub fn cluster_text(leader: &LeaderDisplay) -> String {
+pub fn cluster_text(state: &State, leader: &LeaderDisplay) -> String {
     let cluster = leader
         .running_members
         .as_ref()
         .map(|members| members.description.as_str());
     let sign = only_if(leader.phase == LeaderPhase::Unknown, "? ");
-    let service = leader
-        .serving
-        .map_or("", |serving| if serving.is_up { "UP; " } else { "DOWN; " });
+    let service = match state.picture.serving() {
+        Some((serving, _)) if serving.is_up => "UP; ",
+        Some(_) => "DOWN; ",
+        None => "",
+    };
     Theme::PLAIN_TEXT.clean(&match leader.phase {
         LeaderPhase::Unwatched => {
             format!("cluster: {service}{}", cluster.unwrap_or("not counted yet"))

@@ -31,7 +31,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc, height: usize) {
     }
     super::resume::write_news(crate::content::resume::news(state).as_ref(), doc);
     // The remaining waits concern only the engineer.
-    let seen = crate::report::standing::Standing::new(state, scene.situation.leader, now).service;
+    let seen = crate::report::standing::Standing::new(state, now).service;
     if seen.is_some_and(|seen| seen.is_up) && matches!(state.downtime(), Some((_, false))) {
         doc.text(
             TextRole::Good,

@@ -7,10 +7,14 @@ use crate::{
     drawing::{compose::grouped, doc::Doc, theme::TextRole},
 };
 use runbook::model::{HostName, LOCAL};
-use session::{Finding, ProofResult};
-use text::{compose::only_if, words::count};
+use session::{Finding, ProofResult, Stamp};
+use text::{
+    compose::{only_if, phrase},
+    words::count,
+};
 
-pub fn write(grid: &ProofGrid<'_>, has_rows: bool, doc: &mut Doc) {
+/// A page for the record has no `now`, because the record has its time.
+pub fn write(grid: &ProofGrid<'_>, has_rows: bool, now: Option<Stamp>, doc: &mut Doc) {
     if has_rows && !grid.rows.is_empty() {
         write_rows(grid, doc);
     }
@@ -26,12 +30,17 @@ pub fn write(grid: &ProofGrid<'_>, has_rows: bool, doc: &mut Doc) {
             &format!("{}{}: {result}", proof.say, place(&proof.hosts)),
         );
     }
+    let age = grid
+        .oldest
+        .zip(now)
+        .map(|(oldest, now)| model::duration_in_seconds(now.since(oldest)));
+    let when = phrase(" ", age, " ago");
     let sum = match (grid.passed as u64, grid.guards as u64) {
         (0, 0) => return,
         (0, guards) => format!("{} when you confirm.", count(guards, "check")),
-        (passed, 0) => format!("{} passed.", count(passed, "check")),
+        (passed, 0) => format!("{} passed{when}.", count(passed, "check")),
         (passed, guards) => format!(
-            "{} passed; {guards} more when you confirm.",
+            "{} passed{when}; {guards} more when you confirm.",
             count(passed, "check")
         ),
     };

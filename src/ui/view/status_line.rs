@@ -24,7 +24,7 @@ pub fn draw(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     let Situation {
         state, leader, now, ..
     } = scene.situation;
-    let standing = Standing::new(state, leader, now);
+    let standing = Standing::new(state, now);
     let service = service(&standing, now);
     let undo = undo(&standing);
     let members = leader

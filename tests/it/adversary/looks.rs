@@ -552,7 +552,19 @@ fn run_check_on_host(
                 _ if machine.process.is_some() => "needs_stop",
                 _ => "stopped",
             };
-            holds(json!({ "state": state }))
+            let seen = match state {
+                "serves" => "it already serves, and stays as it is",
+                "needs_stop" => "it runs, and has to be RESTARTED",
+                _ => "it is stopped",
+            };
+            Report::passes(seen).with_outputs(json!({ "state": state }))
+        }
+        Typed::Examine(_) => {
+            let flags = match machine.flags {
+                Flags::Own => "normal",
+                Flags::Prepared => "isolated",
+            };
+            holds(json!({ "runs": machine.process.is_some(), "cells": { "flags": flags } }))
         }
         Typed::Replica(wanted) => replica(machine, wanted, cluster.had_snapshot),
         Typed::Process(Process::Present(_) | Process::Running { .. }) => {

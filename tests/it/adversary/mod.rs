@@ -15,6 +15,7 @@ mod acts;
 mod best_answer;
 mod by_hand;
 mod cluster;
+mod colleagues;
 mod direct;
 mod held;
 mod identity;
@@ -37,6 +38,7 @@ mod statements;
 mod stories;
 mod told;
 mod unwatched;
+mod views;
 mod walk;
 mod way_on;
 

@@ -10,7 +10,7 @@ use ui::report::{ChangeState, StatusReport, Subject};
 /// An answer can be this old when it arrives.
 const LATE_MS: u64 = 600_000;
 
-fn ensure(is_true: bool, claim: &str) -> Result<(), String> {
+pub fn ensure(is_true: bool, claim: &str) -> Result<(), String> {
     is_true
         .then_some(())
         .ok_or_else(|| format!("Firstlight is wrong about {claim}"))
@@ -85,6 +85,8 @@ fn service(walk: &Simulation, account: &StatusReport) -> Result<(), String> {
         return Ok(());
     }
     let looked = match account.summary.downtime.map(|outage| outage.status) {
+        // It is as old as the last look, after which `views` compares it.
+        Some(session::OutageStatus::SeenUp(_)) => return Ok(()),
         Some(session::OutageStatus::Ended(at)) if !state.is_over() => {
             at.mono_ms.saturating_sub(LATE_MS)
         }

@@ -167,6 +167,8 @@ impl<'a> Simulation<'a> {
         let mut trouble = self.rng.usize(..12);
         let mut tricks = self.rng.usize(..24);
         let often = self.rng.usize(10..200);
+        // Only the wizard looks at the cluster while a page waits.
+        let has_wizard = self.rng.bool();
         for _ in 0..ANSWERS_MAX {
             if self.sim.state.is_over() || trouble == 0 && tricks == 0 {
                 break;
@@ -175,6 +177,10 @@ impl<'a> Simulation<'a> {
             // Most interference happens while the session waits for the user.
             if trouble > 0 && self.rng.usize(..if waits { 8 } else { often }) == 0 {
                 trouble -= 1;
+                if waits && has_wizard {
+                    self.compare_views_after(Self::trouble)?;
+                    continue;
+                }
                 self.trouble();
             }
             if waits && tricks == 0 {
@@ -395,7 +401,7 @@ impl<'a> Simulation<'a> {
         outcome
     }
 
-    fn send_result(&mut self, command: &Command) {
+    pub fn send_result(&mut self, command: &Command) {
         self.remember();
         self.sim
             .send(command)

@@ -146,6 +146,34 @@ fn the_wait_of_the_file_outlasts_a_scheduler_that_crashes_for_a_while() {
 }
 
 #[tokio::test]
+async fn a_host_is_examined_by_its_process_and_its_flags_file() {
+    let rig = Rig::up(Scenario::Healthy, 3);
+    let inventory = load_inventory("i", &fs::read(rig.inventory()).unwrap()).unwrap();
+    let program = Some(crate::binary().as_ref());
+    let world = Environment::with_stub(inventory.into(), Secrets::default(), program);
+    let master = rig.cluster().plan().mesos_master();
+    let file = rig.cluster().layout().home("s1").flags_file();
+    let examine = async |master: &str, isolated: &str| {
+        let look =
+            json!({ "service": "scheduler", "file": file, "master": master, "isolated": isolated });
+        let report = run_check(&world, json!({ "examine": look }), &EarlierOutputs::new()).await;
+        (
+            report.outputs["runs"].clone(),
+            report.outputs["cells"].clone(),
+        )
+    };
+    let other = "127.0.0.1:9";
+    let found = |runs: &str, flags: &str| (json!(runs), json!({ "flags": flags }));
+    assert_eq!(examine(&master, other).await, found("yes", "normal"));
+    assert_eq!(examine(other, &master).await, found("yes", "isolated"));
+    assert_eq!(examine(other, other).await, found("yes", "other"));
+    let (service, verb) = (PracticeService::Scheduler, ControlVerb::Stop);
+    rig.cluster().service("s1", service, verb).unwrap();
+    fs::remove_file(&file).unwrap();
+    assert_eq!(examine(&master, other).await, (json!("no"), json!({})));
+}
+
+#[tokio::test]
 async fn only_a_scheduler_with_the_real_master_and_the_right_log_counts_as_serving() {
     let rig = Rig::up(Scenario::Healthy, 3);
     let inventory = load_inventory("i", &fs::read(rig.inventory()).unwrap()).unwrap();

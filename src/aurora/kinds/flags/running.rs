@@ -250,7 +250,7 @@ pub(crate) struct StartedMaster {
 
 impl StartedMaster {
     /// A wrapper that starts the scheduler has other flags, and tells nothing.
-    fn from_flags((source, given): (String, Given)) -> Result<Self, String> {
+    pub fn from_flags((source, given): (String, Given)) -> Result<Self, String> {
         let values = flag_values(&given, MASTER_FLAG);
         if values.is_empty() {
             return Err(format!("{source} shows no -{MASTER_FLAG}"));

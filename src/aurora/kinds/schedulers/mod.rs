@@ -2,6 +2,7 @@
 
 pub(crate) mod api;
 pub(crate) mod committed;
+pub(crate) mod examine;
 pub(crate) mod isolation;
 pub mod live_scheduler;
 pub(crate) mod log_lines;

@@ -51,6 +51,13 @@ impl Spec for SchedulerRuns {
         (Outputs::read(outputs).state == Some(Found::Serves)).then_some(&self.service)
     }
 
+    fn facts(&self) -> KindFacts<'_> {
+        KindFacts {
+            foretells_start: self.log.is_some(),
+            ..KindFacts::default()
+        }
+    }
+
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         self.log.as_ref().map_or_default(Spec::needed_registers)
     }

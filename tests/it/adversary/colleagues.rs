@@ -1,0 +1,128 @@
+//! A colleague acts while a page of the wizard waits.
+
+use super::{
+    cluster::Flags,
+    log::ModelContent::Damaged,
+    stories::{answers, story},
+    walk::Simulation,
+};
+use practice::Scenario;
+use session::Event;
+use ui::{ScriptedWizard, report};
+
+fn at_page(step: &str, tell: impl FnOnce(&mut Simulation)) {
+    story([Some(Damaged); 3], |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), step);
+        walk.look();
+        tell(walk);
+    });
+}
+
+fn wait(walk: &mut Simulation, ms: u32) {
+    walk.sim.now.mono_ms += u64::from(ms);
+    walk.sim.now.utc_ms += i64::from(ms);
+    walk.sim.world.advance_to(walk.sim.now.mono_ms);
+}
+
+fn page(walk: &mut Simulation) -> String {
+    crate::screen::flowed(&ScriptedWizard::default().screen(walk))
+}
+
+#[test]
+fn the_start_names_the_scheduler_that_it_would_restart() {
+    at_page("start-normal", |walk| {
+        assert!(!page(walk).contains("RESTARTED"));
+        let start = |walk: &mut Simulation| {
+            (0..3).for_each(|at| walk.sim.world.start(at));
+            walk.sim.world.machines[1].process.as_mut().unwrap().flags = Flags::Prepared;
+            wait(walk, 2_000);
+        };
+        walk.compare_views_after(start).unwrap();
+        let said = page(walk);
+        assert!(
+            said.contains("s2: it runs, and has to be RESTARTED"),
+            "{said}"
+        );
+        assert!(said.contains("s1, s3: it already serves"), "{said}");
+        walk.compare_views_after(|walk| walk.sim.world.stop(1))
+            .unwrap();
+        assert!(!page(walk).contains("RESTARTED"));
+    });
+}
+
+#[test]
+fn the_brief_of_another_process_has_a_cluster_that_a_colleague_has_started() {
+    at_page("start-normal", |walk| {
+        (0..3).for_each(|at| walk.sim.world.start(at));
+        wait(walk, 10_000);
+        walk.look();
+        let brief = report::brief(&walk.sim.replay(), walk.sim.now, true);
+        assert!(brief.contains("west is UP"), "{brief}");
+        assert!(brief.contains("This session has not started it"), "{brief}");
+        assert!(!brief.contains("are stopped"), "{brief}");
+    });
+}
+
+#[test]
+fn the_outage_ends_when_the_cluster_serves_and_not_when_the_session_goes_on() {
+    at_page("start-normal", |walk| {
+        (0..3).for_each(|at| walk.sim.world.start(at));
+        wait(walk, 10_000);
+        walk.look();
+        let came_up = walk.sim.now;
+        wait(walk, 600_000);
+        walk.end_with(&answers(Scenario::CorruptLog), driver::exit::Exit::Done);
+        let state = walk.sim.replay();
+        let (_, _, served) = state.outage().unwrap();
+        assert!(served.unwrap().utc_ms <= came_up.utc_ms);
+    });
+}
+
+#[test]
+fn a_tick_goes_when_its_scheduler_is_started() {
+    at_page("move-aside", |walk| {
+        walk.compare_views_after(|walk| walk.sim.world.start(1))
+            .unwrap();
+        assert_eq!(walk.sim.current().as_deref(), Some("stop-schedulers"));
+    });
+}
+
+#[test]
+fn a_host_that_dies_is_noticed_before_the_phrase_of_the_commit() {
+    at_page("commit", |walk| {
+        let leader = walk.sim.world.leader.unwrap();
+        let dies = |walk: &mut Simulation| super::stories::power_off(&mut walk.sim.world, leader);
+        walk.compare_views_after(dies).unwrap();
+        let said = page(walk);
+        assert!(!said.contains("type to confirm: overwrite"), "{said}");
+    });
+}
+
+#[test]
+fn a_look_that_finds_nothing_new_writes_nothing() {
+    at_page("commit", |walk| {
+        let written = walk.sim.events.len();
+        walk.look();
+        assert_eq!(walk.sim.events.len(), written);
+    });
+    at_page("decide", |walk| {
+        let mut events = walk.sim.events.iter();
+        assert!(!events.any(|(_, event)| matches!(event, Event::Seen { .. })));
+    });
+}
+
+#[test]
+fn a_look_that_began_before_a_stop_does_not_count_after_it() {
+    at_page("stop-schedulers", |walk| {
+        let host = runbook::model::HostName::from("s1");
+        let before = walk.sim.state.picture.host(&host).unwrap().clone();
+        walk.reach(&answers(Scenario::CorruptLog), "replicas-stopped");
+        let sighting = session::Sighting::Host {
+            host: host.clone(),
+            facts: before.facts,
+        };
+        let asked_at = before.at;
+        walk.send_result(&session::Command::Saw { sighting, asked_at });
+        assert!(walk.sim.state.picture.host(&host).unwrap().is_outdated);
+    });
+}
