@@ -24,13 +24,17 @@ pub struct Site<'a> {
 enum System {
     Team,
     Aurora(Box<Cluster>),
+    /// Its practice starts the cluster, and stops it.
     Etcd,
+    RunningEtcd,
 }
 
 impl Drop for Site<'_> {
     fn drop(&mut self) {
-        if let System::Aurora(cluster) = &self.system {
-            drop(cluster.down());
+        match &self.system {
+            System::Aurora(cluster) => drop(cluster.down()),
+            System::RunningEtcd => drop(self.practice_etcd("down")),
+            System::Team | System::Etcd => {}
         }
     }
 }
@@ -66,13 +70,14 @@ impl<'a> Site<'a> {
         let (runbook, inventory) = match self.system {
             System::Team => ("runbook.yaml", "inventory.yaml"),
             System::Aurora(_) => ("aurora-restore-from-backup", "cluster/inventory.yaml"),
-            System::Etcd => ("etcd-restore", ""),
+            System::Etcd | System::RunningEtcd => ("etcd-restore", "cluster/practice.yaml"),
         };
         let target = format!("{runbook} --cluster {inventory}");
         match (interface, &self.system) {
             (Interface::Run, System::Etcd) => "practice etcd --headless".to_owned(),
             (Interface::LineMode, System::Etcd) => "practice etcd --plain".to_owned(),
             (Interface::Wizard, System::Etcd) => "practice etcd".to_owned(),
+            (Interface::DryRun, System::RunningEtcd) => format!("start {target} --dry-run"),
             (Interface::Lint, _) => format!("lint {runbook}"),
             (Interface::Plan, _) => format!("plan {target}"),
             (Interface::Doctor, _) => format!("doctor {inventory}"),
@@ -82,6 +87,18 @@ impl<'a> Site<'a> {
             (Interface::Sessions, _) => "sessions".to_owned(),
             (Interface::LineMode, _) => format!("start {target} --plain"),
             (Interface::Wizard, _) => format!("start {target}"),
+        }
+    }
+
+    fn practice_etcd(&self, verb: &str) -> Result<()> {
+        let mut command = Command::new(&self.build.path);
+        self.enter(&mut command);
+        command.args(["practice", "etcd", verb, "--dir"]);
+        let ran = command.arg(self.path("cluster")).output()?;
+        if ran.status.success() {
+            Ok(())
+        } else {
+            Err(String::from_utf8_lossy(&ran.stderr).into())
         }
     }
 
@@ -211,6 +228,11 @@ pub fn aurora(site: &mut Site<'_>, tasks: usize) -> Result<()> {
 pub fn etcd(site: &mut Site<'_>, _: usize) -> Result<()> {
     site.system = System::Etcd;
     Ok(())
+}
+
+pub fn running_etcd(site: &mut Site<'_>, _: usize) -> Result<()> {
+    site.system = System::RunningEtcd;
+    site.practice_etcd("up")
 }
 
 /// Copies of one recovery of Aurora. Some end halfway.

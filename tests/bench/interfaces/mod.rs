@@ -56,7 +56,7 @@ const fn feature(
 }
 
 /// The wizard waits half a second for each answer, so it gets only the inputs with few questions.
-const FEATURES: [Feature; 10] = [
+const FEATURES: [Feature; 11] = [
     feature(
         "steps by hand",
         &[100, 1_000],
@@ -110,6 +110,12 @@ const FEATURES: [Feature; 10] = [
         &[3],
         &[Lint, Run, Report, LineMode, Wizard],
         inputs::etcd,
+    ),
+    feature(
+        "members of a running etcd",
+        &[3],
+        &[Plan, Doctor, DryRun],
+        inputs::running_etcd,
     ),
     feature("sessions", &[10, 100], &[Sessions], inputs::sessions),
 ];
