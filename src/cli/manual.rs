@@ -62,16 +62,48 @@ fn render(topic: Option<&str>, section: Option<&str>) -> anyhow::Result<String> 
         print_page(page, section, &mut text)?;
     } else {
         let phrase = section.map_or(name, |second| format!("{topic} {second}").to_lowercase());
-        pages().for_each(|page| print_passages(page, &phrase, &mut text));
-        NOTES
-            .iter()
-            .for_each(|note| print_note_passages(note, &phrase, &mut text));
+        search(Query::Phrase(&phrase), &mut text);
+        if text.text().is_empty() {
+            search(Query::Words(&phrase), &mut text);
+        }
     }
     if text.text().is_empty() {
         let why = "no page of the manual contains this; `firstlight manual` lists the pages";
         return Err(Exit::Usage.error(why));
     }
     Ok(text.text().to_owned())
+}
+
+/// What a search looks for, in lower case.
+#[derive(Clone, Copy)]
+enum Query<'a> {
+    Phrase(&'a str),
+    /// Each of these words, in any order. "takeover" also finds "take over".
+    Words(&'a str),
+}
+
+impl Query<'_> {
+    fn is_in(self, text: &str) -> bool {
+        let text = text.to_lowercase();
+        match self {
+            Self::Phrase(phrase) => text.contains(phrase),
+            Self::Words(wanted) => {
+                let words: Vec<_> = text.split(|c: char| !c.is_alphanumeric()).collect();
+                wanted.split_whitespace().all(|word| {
+                    text.contains(word) || words.windows(2).any(|pair| pair.concat() == word)
+                })
+            }
+        }
+    }
+}
+
+fn search(query: Query<'_>, text: &mut TextPage) {
+    for page in pages() {
+        print_passages(page, query, text);
+    }
+    for note in NOTES {
+        print_note_passages(note, query, text);
+    }
 }
 
 /// Returns the name of a section, as a link has it.
@@ -109,10 +141,10 @@ fn print_page(page: &Document, section: Option<&str>, text: &mut TextPage) -> an
     Ok(())
 }
 
-/// Prints the paragraphs of a command's help that contain `needle`.
-fn print_note_passages(note: &Document, needle: &str, text: &mut TextPage) {
+/// Prints the paragraphs of a command's help that match.
+fn print_note_passages(note: &Document, query: Query<'_>, text: &mut TextPage) {
     for paragraph in note.text.split("\n\n") {
-        if !paragraph.to_lowercase().contains(needle) {
+        if !query.is_in(paragraph) {
             continue;
         }
         text.blank();
@@ -130,15 +162,15 @@ fn print_note_passages(note: &Document, needle: &str, text: &mut TextPage) {
     }
 }
 
-/// Prints the passages of a page that contain `needle`, below the name of the page and the nearest heading. If that
-/// heading contains it, prints its whole section.
-fn print_passages(page: &Document, needle: &str, text: &mut TextPage) {
+/// Prints the passages of a page that match, below the name of the page and the nearest heading. If that
+/// heading matches, prints its whole section.
+fn print_passages(page: &Document, query: Query<'_>, text: &mut TextPage) {
     let (mut heading, mut printed) = ("", "");
     for block in parse_blocks(page.text) {
         if let Block::Heading(_, title) = block {
             heading = title;
         }
-        if !block.contains(needle) && !heading.to_lowercase().contains(needle) {
+        if !block.matches(query) && !query.is_in(heading) {
             continue;
         }
         if printed != heading {
@@ -168,8 +200,8 @@ enum Block<'a> {
 }
 
 impl Block<'_> {
-    fn contains(&self, word: &str) -> bool {
-        let has = |text: &str| text.to_lowercase().contains(word);
+    fn matches(&self, query: Query<'_>) -> bool {
+        let has = |text: &str| query.is_in(text);
         match self {
             Self::Heading(_, text) | Self::Paragraph(text) | Self::Item(_, text) => has(text),
             Self::Code(lines) | Self::Example(lines) => lines.iter().copied().any(has),
@@ -367,6 +399,14 @@ mod tests {
             "{help}"
         );
         assert!(search("no-such-word").is_err());
+    }
+
+    #[test]
+    fn words_are_found_in_another_order_or_spelling() {
+        let full = render(Some("disk"), Some("full")).unwrap();
+        assert!(full.contains("A disk is full on s2"), "{full}");
+        let taken = render(Some("takeover"), None).unwrap();
+        assert!(taken.contains("== outage: Take over"), "{taken}");
     }
 
     #[test]
