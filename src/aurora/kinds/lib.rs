@@ -60,7 +60,6 @@ actions::kinds! {
     "can_start" = CanStart in can_start: "Check that each scheduler can start.",
     "log_path" = LogPath in log::log_path: "Check which directory the scheduler uses for its log.",
     "backup" = Backup in backup_files::backup: "Read one backup file.",
-    "replayed_backup" = ReplayedBackup in backup_files::replayed_backup: "Add the later changes of a damaged log to the newest backup.",
     "recovery_plans" = RecoveryPlans in plans: "Compare the ways to recover, with what each one loses.",
     "chosen_plan" = ChosenPlan in plans: "Record the plan that the engineer has chosen.",
     "no_new_facts" = NoNewFacts in plans: "Notice that an excluded host or the Mesos master is back.",
@@ -111,6 +110,11 @@ runbook::kind::register! { retired("kill_forecast", Part::Check, "use `kill_limi
 runbook::kind::register! { retired("overridden_with", Part::Key { of: "can_start" }, "delete it, and override the step of this check") }
 runbook::kind::register! { retired("started_by", Part::Key { of: "can_start" }, "delete it, and override the step of this check") }
 runbook::kind::register! { retired("unattended", Part::Key { of: "recovery_plans" }, "delete it") }
+runbook::kind::register! { retired("replayed_backup", Part::Check, "use `recovery_plans`, with `save: true`") }
+runbook::kind::register! { retired("writable", Part::Key { of: "restore_routes" }, "delete it; `can_start` checks the directories") }
+runbook::kind::register! { retired("since", Part::Key { of: "master" }, "use `lost_tasks`") }
+runbook::kind::register! { retired("tasks", Part::Key { of: "ready" }, "use `staged`") }
+runbook::kind::register! { retired("log", Part::Key { of: "initialize_log" }, "use `new_log`") }
 
 runbook::ship! {
     "aurora-restore-from-backup.yaml" revision 2;

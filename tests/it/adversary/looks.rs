@@ -107,7 +107,6 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::ConfigManagement(kind) => kind.judge(super::puppet::search(cluster)),
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(cluster, listing, rebuilt, known),
-Typed::ReplayedBackup(_) => holds(json!({ "backups": [], "file": "none" })),
         Typed::RecoveryPlans(plans) => super::plans::compare(cluster, listing, plans, known),
         Typed::ChosenPlan(chosen) => super::plans::choose(chosen, known),
         Typed::NoNewFacts(check) => super::plans::no_new_facts(&check.since, listing, known),
@@ -636,15 +635,12 @@ fn run_check_on_host(
             None => Report::unknown("it does not answer"),
         },
         Typed::Aurora(Aurora::Committed { .. }) => committed(cluster, at),
-        Typed::Aurora(Aurora::Ready { tasks: wanted, .. }) if open.is_some() => {
+        Typed::Aurora(Aurora::Ready { .. }) if open.is_some() => {
             let restored = machine
                 .log
                 .is_some_and(|log| log.holds == ModelContent::Backup);
             let there = if restored { TASKS_IN_BACKUP } else { 0 };
-            let fits = wanted
-                .as_ref()
-                .is_none_or(|wanted| wanted.as_str() == there.to_string());
-            is(leads && fits, "its storage").with_outputs(json!({ "tasks": there }))
+            is(leads, "its storage").with_outputs(json!({ "tasks": there }))
         }
         Typed::Aurora(Aurora::Staged {
             tasks: Some(none), ..

@@ -375,7 +375,7 @@ async fn actions_refuse_another_cluster_and_storage_that_is_not_ready() {
             "{what}: {outcome:?}"
         );
     }
-    let ready = json!({ "aurora": { "ready": { "url": url, "cluster": "west", "tasks": "3" } } });
+    let ready = json!({ "aurora": { "ready": { "url": url, "cluster": "west" } } });
     assert_eq!(
         run_check(&world, ready.clone(), &EarlierOutputs::new())
             .await
@@ -538,16 +538,6 @@ async fn master_check_reports_running_and_lost_tasks() {
             .await
             .finding,
         Finding::Fails
-    );
-    let after = run_check(
-        &world,
-        master(json!({ "registered": true, "since": "before" })),
-        &known,
-    )
-    .await;
-    assert_eq!(
-        (after.finding, &after.outputs["lost"], &after.outputs["new"]),
-        (Finding::Holds, &json!(["a"]), &json!(["c"]))
     );
 }
 

@@ -136,7 +136,7 @@ async fn a_session_replays_unchanged_files_once() {
     let dir = tempfile::tempdir().unwrap();
     let (world, known) = diagnosed(dir.path()).await;
     let master = silent_master();
-    let kind = json!({ "replayed_backup": { "backups": "found", "replicas": "replicas", "master": master, "preview": true } });
+    let kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "master": master } });
     let page = async || run_check(&world, kind.clone(), &known).await.outputs["page"].clone();
     let first = page().await;
     assert!(first[0].is_string());

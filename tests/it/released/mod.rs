@@ -51,7 +51,7 @@ fn members(schema: &Value, found: &mut BTreeSet<String>) {
 }
 
 /// The changelog has an upgrade step for these keys of a runbook.
-const RETIRED_MEMBERS: [&str; 9] = [
+const RETIRED_MEMBERS: [&str; 12] = [
     "ahead_of",
     "former_phrase",
     "kill_forecast",
@@ -59,8 +59,11 @@ const RETIRED_MEMBERS: [&str; 9] = [
     "overridden_with",
     "phrase",
     "planned",
+    "preview",
+    "replayed_backup",
     "started_by",
     "wider_phrases",
+    "writable",
 ];
 
 #[test]

@@ -352,6 +352,8 @@ fn recorded_sessions_replay_to_the_same_state_and_report() {
         "backups.saves",
     ];
     lost.retain(|name| !retired.iter().any(|end| name.ends_with(end)));
+    // Of the retired `master: { since }`. A report reads the loss by these names from any kind, as `facts.txt` shows.
+    lost.retain(|name| !name.starts_with("master.lost") && !name.starts_with("master.new"));
     assert!(lost.is_empty(), "{lost:?}");
     let file = dir().join("facts.txt");
     if std::env::var_os("FIRSTLIGHT_BLESS").is_some() {

@@ -6,5 +6,4 @@ pub(crate) mod backups;
 pub(crate) mod local_backups;
 pub(crate) mod memory;
 pub(crate) mod newest_backup;
-pub(crate) mod replayed_backup;
 pub(crate) mod same_state;

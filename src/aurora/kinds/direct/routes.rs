@@ -17,7 +17,6 @@ fields! {
     /// - `too_large`: the newest backup is too large for the direct route
     /// - `no_login`: why Firstlight cannot make an administrator's calls
     /// - `official_lacks`: every problem that blocks only the official route, in sentences
-    /// - `unwritable`: with `writable`, a scheduler cannot write new backups, in a sentence
     /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `no_log_file`: the checks that are left out because a scheduler has no log file
@@ -46,8 +45,6 @@ fields! {
         pub service: Text,
         /// The register of `scheduler_dirs: readable`, which only the official route needs.
         pub readable: Option<String> = default,
-        /// The register of `scheduler_dirs: usable`.
-        pub writable: Option<String> = default,
         /// The register of `can_start`. Its obstacle comes before all others.
         pub starts: Option<String> = default,
         /// The register of `log_path`. Its hint becomes the output `other_log`.
@@ -73,7 +70,6 @@ outputs! {
         too_large: Option<bool>,
         no_login: Option<String>,
         official_lacks: Option<String>,
-        unwritable: Option<String>,
         official: String,
         direct: String,
     }
@@ -88,7 +84,6 @@ pub struct RouteFacts {
     pub direct_fails: Option<String>,
     pub no_login: Option<String>,
     pub unreadable: Option<String>,
-    pub unwritable: Option<String>,
     pub inventory_differs: bool,
     pub both_fail: Option<String>,
     /// A check for the official route, or for both, that has no result. It runs again before the stop.
@@ -126,7 +121,6 @@ impl Spec for RestoreRoutes {
             read_as::<Tolerated>(&self.shared),
             read_as::<Tolerated>(&self.inventory),
             read_as::<Tolerated>(&self.readable),
-            read_as::<Tolerated>(&self.writable),
             read_as::<LogPathOutputs>(&self.paths),
             read_as::<StartOutputs>(&self.starts),
         ]
@@ -183,7 +177,6 @@ impl Probe for RestoreRoutes {
             direct_fails: failure(&self.direct),
             no_login: failure(&self.login),
             unreadable: self.readable.as_ref().and_then(failure),
-            unwritable: self.writable.as_ref().and_then(failure),
             inventory_differs: self.inventory.iter().find_map(failure).is_some(),
             both_fail: starts
                 .obstacle
@@ -264,7 +257,6 @@ impl RouteFacts {
             ("To repair before the stop", known),
             ("To check before the stop", doubt),
             ("To repair for the official route", self.unreadable),
-            ("To repair for new backups", self.unwritable.clone()),
         ]
         .into_iter()
         .find(|(_, why)| why.is_some())
@@ -316,9 +308,6 @@ impl RouteFacts {
                     lacks.join("; ")
                 )
             }),
-            unwritable: self
-                .unwritable
-                .map(|why| format!("Repair the backup directory: {why}")),
             too_large,
         };
         Report::passes(seen).with_outputs(outputs.into())

@@ -2,17 +2,13 @@
 //! the files.
 //!
 //! The files are byte for byte those of `mesos-log initialize`. `CURRENT` is written last, so that an
-//! interrupted write leaves a directory that still counts as empty. A log that begins after an older one, or
-//! that an earlier step recovered, is always written here, because `mesos-log` cannot create it.
+//! interrupted write leaves a directory that still counts as empty. A log that begins after an older one
+//! is always written here, because `mesos-log` cannot create it.
 //!
 //! The directory must be empty. The only exception is exactly the log that this action would create: a
 //! configuration manager may have initialized it in the meantime. This action never empties a directory.
 
-use crate::{
-    Replica, ReplicaStatus,
-    log::{rebuilt_log::recovered_log, restored_log},
-    outputs::{BuiltLog, ReplicaOutputs},
-};
+use crate::{Replica, ReplicaStatus, log::restored_log, outputs::ReplicaOutputs};
 use actions::{
     foreign_data::DataOwner,
     kinds::{Files, files::with_mode},
@@ -25,8 +21,8 @@ use hosts::{
     parent_dir, without_final_slash,
 };
 use logs::replog::{
-    FindingSeverity, FirstPosition, VotingStatus, files_beginning_at, files_with_wal,
-    initialized_files, inspect, verdict::describe_replica,
+    FindingSeverity, FirstPosition, VotingStatus, files_beginning_at, initialized_files, inspect,
+    verdict::describe_replica,
 };
 use text::digest::sha256_hex;
 
@@ -48,8 +44,6 @@ fields! {
         /// old log, so that no returning replica can restore its old state. Without it, or with `none`, the log begins at
         /// the start. A later position needs `with: none`, because `mesos-log` cannot set one.
         pub begin: Option<Text> = default,
-        /// The register of a `rebuilt_log` to write instead of an empty log. `with` is not used then.
-        pub log: Option<String> = default,
     }
 }
 
@@ -102,10 +96,6 @@ impl Spec for InitializeLog {
         }
     }
 
-    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
-        read_as::<BuiltLog>(&self.log)
-    }
-
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
         vec![(&self.path, ValueFormat::Path)]
     }
@@ -115,9 +105,6 @@ impl Spec for InitializeLog {
             path, with, user, ..
         } = self;
         match &self.begin {
-            _ if self.log.is_some() => format!(
-                "write the recovered log to {path} as {user}, and check the SHA-256 of each file"
-            ),
             Some(begin) if begin.0 != AT_THE_START => {
                 format!("write a log that begins at position {begin} to {path} as {user}")
             }
@@ -140,13 +127,6 @@ impl ActionImpl for InitializeLog {
         let dir = context.directory(self.path.as_str()).await?;
         let path = dir.real();
         let begin = requested_begin(self).map_err(ActionError::Refused)?;
-        if let Some(log) = &self.log {
-            let files = files_with_wal(
-                recovered_log(context, log, without_final_slash(self.path.as_str())).await?,
-            );
-            remove_blank_log(context, self, path).await?;
-            return write_files(context, self, path, &files).await;
-        }
         let result = match require_empty(context, path).await {
             Ok(()) if begin.is_some() || self.with.0 == NO_PROGRAM => {
                 write_new_log(context, self, path, begin).await
@@ -217,10 +197,7 @@ async fn check_feasible(context: &Context<'_>, action: &InitializeLog) -> Result
     }) {
         require_empty(context, path).await?;
     }
-    if action.log.is_none()
-        && action.with.as_str() != NO_PROGRAM
-        && matches!(requested_begin(action), Ok(None))
-    {
+    if action.with.as_str() != NO_PROGRAM && matches!(requested_begin(action), Ok(None)) {
         needs::require(
             context,
             &[
@@ -260,9 +237,6 @@ fn describe_plan(action: &InitializeLog, begin: Option<FirstPosition>) -> String
         return format!(
             "write the files of a log that begins at position {begin} to {path}, owned by {user}"
         );
-    }
-    if action.log.is_some() {
-        return format!("write the recovered log to {path}, owned by {user}");
     }
     if action.with.as_str() == NO_PROGRAM {
         return format!("write the files of an initialized log to {path}, owned by {user}");
@@ -350,7 +324,6 @@ pub(crate) async fn remove_unused_log(
         with: NO_PROGRAM.into(),
         user: user.clone(),
         begin: None,
-        log: None,
     };
     let dir = context.directory(path.as_str()).await?;
     let path = dir.real();

@@ -108,8 +108,6 @@ fields! {
             url: Text,
             /// Cluster name.
             cluster: Text,
-            /// The number of tasks that the storage must have.
-            tasks: Option<Text> = default,
             /// The register of an earlier `staged`. The storage must have those tasks, compared by id. It may have deleted
             /// ended ones, and added successors.
             staged: Option<String> = default,
@@ -248,10 +246,9 @@ impl Spec for Aurora {
                     describe_expected_tasks(tasks.as_ref())
                 )
             }
-            Self::Ready { tasks, staged, .. } => {
+            Self::Ready { staged, .. } => {
                 format!(
-                    "answers reads in {cluster}{}{}",
-                    describe_expected_tasks(tasks.as_ref()),
+                    "answers reads in {cluster}{}",
                     phrase(", the tasks of `", staged, "`")
                 )
             }
@@ -355,9 +352,8 @@ impl ActionImpl for Aurora {
             Aurora::Ready {
                 url,
                 cluster,
-                tasks,
                 staged,
-            } => check_ready(context, url, cluster, tasks.as_ref(), staged.as_deref()).await,
+            } => check_ready(context, url, cluster, staged.as_deref()).await,
             Aurora::Committed { .. } => committed::check(context, self).await,
             _ => not_a_check(),
         }
@@ -840,7 +836,6 @@ async fn check_ready(
     context: &Context<'_>,
     url: &Text,
     cluster: &Text,
-    expected: Option<&Text>,
     staged: Option<&str>,
 ) -> CheckResult {
     let client = scheduler_client(context, url)?;
@@ -854,12 +849,10 @@ async fn check_ready(
     verify_cluster(&roles, cluster)?;
     let tasks =
         TaskList::fetch(context, &client, ApiMethod::GetTasksWithoutConfigs, |_| ()).await?;
-    let mut report = compare_task_count(
-        tasks.value.len(),
-        expected,
-        "stored",
-        "tasks in the storage, which is ready",
-    )?;
+    let mut report = Report::passes(format!(
+        "{} tasks in the storage, which is ready",
+        tasks.value.len()
+    ));
     if let Some(register) = staged {
         let earlier = context.first_result::<StagedTasks>(register);
         let earlier = earlier.ok_or_else(|| format!("{register} has no staged tasks"))?;

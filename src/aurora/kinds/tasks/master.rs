@@ -37,9 +37,6 @@ fields! {
         pub brief: bool = default,
         /// The framework id. Without it, Aurora's framework is found by its name or its tasks.
         pub framework_id: Option<Text> = default,
-        /// The register of an earlier `master` to compare with. It adds the outputs `lost` (tasks that no longer run) and
-        /// `new`, with some ids each, and `lost_count` and `new_count`.
-        pub since: Option<String> = default,
         /// The group of schedulers. If the master cannot be asked, their `/vars` say whether one is registered, and the
         /// tasks are unknown. They also overrule a master that has not noticed the death of the leader's host.
         pub among: Option<String> = default,
@@ -64,30 +61,15 @@ outputs! {
 }
 
 outputs! {
-    /// The outputs with `since`.
-    struct ComparedOutputs {
-        lost_count: usize,
-        new_count: usize,
-        lost: Vec<String>,
-        new: Vec<String>,
-        now: MasterOutputs as Flat,
-    }
-
     /// The file `evidence`.
     struct AllIds {
-        lost: Option<Vec<String>>,
-        new: Option<Vec<String>>,
         ids: Vec<String>,
     }
 }
 
 impl Spec for Master {
     fn outputs(&self) -> OutputType {
-        if self.since.is_some() {
-            OutputType::lenient::<ComparedOutputs>()
-        } else {
-            OutputType::of::<MasterOutputs>()
-        }
+        OutputType::of::<MasterOutputs>()
     }
 
     fn formats(&self) -> Vec<(&Text, ValueFormat<'_>)> {
@@ -100,9 +82,8 @@ impl Spec for Master {
             Some(false) => ", no scheduler may be registered",
             None => "",
         };
-        let since = phrase(", compared with `", &self.since, "`");
         let among = phrase("; else /vars of ", &self.among, "");
-        format!("GET {}/state{registered}{since}{among}", self.url)
+        format!("GET {}/state{registered}{among}", self.url)
     }
 
     fn visit_references<'a>(&'a self, give: &mut dyn FnMut(&[&str], Reference<'a>)) {
@@ -120,11 +101,7 @@ impl Spec for Master {
     }
 
     fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
-        [
-            read_as::<MasterOutputs>(&self.since),
-            read_as::<FrameworksOutputs>(&self.frameworks),
-        ]
-        .concat()
+        read_as::<FrameworksOutputs>(&self.frameworks)
     }
 
     fn validate(&self, checker: &mut Checker<'_>, path: &DocPath) {
@@ -156,8 +133,6 @@ impl Spec for Master {
 /// A check shares an unfinished reading of the master that began at most this long ago.
 const SHARED_WITHIN: Duration = Duration::from_millis(500);
 const UNKNOWN_TASKS: &str = "the number of running tasks is unknown";
-/// Maximum number of lost tasks in a message.
-const LOST_SHOWN_MAX: usize = 20;
 /// Maximum number of ids in outputs; the evidence file has all of them.
 const IDS_MAX: usize = 200;
 
@@ -204,8 +179,7 @@ impl Probe for Master {
             .into_iter()
             .flat_map(|one| state.orphaned_by(Some(&one.id)));
         let orphans: u64 = orphaned.map(MesosFramework::alive_tasks).sum();
-        let mut message = match (&unlisted, chosen) {
-            (Some(why), _) if self.since.is_some() => return Err(why.clone()),
+        let message = match (&unlisted, chosen) {
             (Some(why), _) => format!("{UNKNOWN_TASKS} ({why}); {registration}"),
             (None, Some(_)) if unreachable > 0 => format!(
                 "the master lists {} tasks, {unreachable} of them on unreachable agents; {registration}",
@@ -222,21 +196,6 @@ impl Probe for Master {
         let framework = chosen.map(|framework| format!("framework {}", framework.id));
         let jobs = by_job.iter().map(|(job, count)| format!("{count} {job}"));
         let mut details: Vec<String> = framework.into_iter().chain(jobs).collect();
-        let (mut evidence, mut changes) = (AllIds::default(), None);
-        if let Some(register) = &self.since {
-            let earlier = earlier_task_ids(context, register).await?;
-            let (lost, new) = (&earlier - &ids, &ids - &earlier);
-            message = format!("{message}; {} lost, {} new", lost.len(), new.len());
-            details.splice(
-                ..0,
-                lost.iter()
-                    .take(LOST_SHOWN_MAX)
-                    .map(|id| format!("lost: {id}")),
-            );
-            [evidence.lost, evidence.new] =
-                [&lost, &new].map(|ids| Some(Vec::from_iter(ids.clone())));
-            changes = Some((lost, new));
-        }
         let framework_id = phrase("", chosen.map(|framework| &framework.id), "");
         let mut now = MasterOutputs {
             at_least: unlisted.is_some().then_some(ids.len() as u64),
@@ -253,30 +212,21 @@ impl Probe for Master {
                 format!("Running tasks continue; {unreachable} on unreachable agents may not run.");
         }
         // A check that only asks whether a scheduler is registered keeps no evidence.
-        if self.registered.is_none() || self.since.is_some() {
-            evidence.ids.extend(ids);
+        if self.registered.is_none() {
+            let evidence = AllIds {
+                ids: ids.into_iter().collect(),
+            };
             let bytes = evidence.to_json().to_string().into_bytes();
             now.evidence = context
                 .save_as_output("running.json", bytes, &mut details)
                 .await;
         }
-        let outputs = match changes {
-            Some((lost, new)) => ComparedOutputs {
-                lost_count: lost.len(),
-                new_count: new.len(),
-                lost: first_ids(&lost),
-                new: first_ids(&new),
-                now,
-            }
-            .into(),
-            None => now.into(),
-        };
         let passes = self
             .registered
             .is_none_or(|expected| expected == is_registered);
         Ok(passes_if(passes, message)
             .with_details(details)
-            .with_outputs(outputs))
+            .with_outputs(now.into()))
     }
 }
 
@@ -288,7 +238,7 @@ impl Master {
 
     /// Answers from the schedulers alone. `why` says why the master's answer is missing.
     async fn check_without_master(&self, context: &Context<'_>, why: String) -> CheckResult {
-        let (Some((group, url_var)), None) = (self.schedulers(), &self.since) else {
+        let Some((group, url_var)) = self.schedulers() else {
             return Err(why);
         };
         let answers = Registrations::ask(context, context.hosts_of(group), url_var).await;
