@@ -30,6 +30,7 @@ const TO_LOOK_UP: &[Document] = documents! {
     "manual/", ".md";
     "reference": "Exit codes, releases, limits, files, security, glossary",
     "kinds": "Every key of a runbook and of an inventory",
+    "kinds-systems": "The kinds that only the shipped runbooks use",
     "procedure": "Aurora's own procedure, and where ours differs",
     "measurements": "How fast Firstlight is, and how to measure it",
 };

@@ -72,7 +72,7 @@ pub(crate) fn lint_registers(
             checker.warn(
                 path,
                 message,
-                Some("`firstlight manual kinds` says which register each key needs"),
+                Some("`firstlight manual KIND` says which register each key needs"),
             );
         }
     }

@@ -1,4 +1,4 @@
-//! Writes the manual page with every key of a runbook and of an inventory. Its texts are the comments of the types, from the
+//! Writes the manual's pages with every key of a runbook, of an inventory and of each kind. Their texts are the comments of the types, from the
 //! schema.
 
 use std::fmt::Write as _;
@@ -86,8 +86,29 @@ const INVENTORY: &[(&str, &str)] = &[
 const HEAD: &str = "# Kinds: every key of a runbook and of an inventory
 
 `firstlight manual runbooks` shows how to write a runbook. `firstlight schema` prints this reference for editors. A key is \
-                    optional unless it is marked *needed*.
+                    optional unless it is marked *needed*. The kinds of Aurora and etcd have [their own page](kinds-systems.md).
 ";
+
+const SYSTEMS_HEAD: &str = "# The kinds of Aurora and etcd
+
+The shipped runbooks use these kinds. **They can change with any release,** so build your own runbook from [the general \
+                            ones](kinds.md#kinds). After an upgrade, print your copy of a shipped runbook again.
+";
+
+#[test]
+fn the_committed_kinds_of_the_systems_match_the_types() {
+    let schema = runbook();
+    let mut page = Page {
+        root: &schema,
+        text: SYSTEMS_HEAD.to_owned(),
+    };
+    let by_system = catalog().kinds.chunk_by(|a, b| a.system == b.system);
+    for kinds in by_system.filter(|kinds| kinds[0].system.is_some()) {
+        page.kinds(kinds);
+    }
+    let text = page.text.replace("\n\n\n", "\n\n");
+    assert_committed("assets/manual/kinds-systems.md", &text);
+}
 
 #[test]
 fn the_committed_reference_matches_the_types() {
@@ -132,9 +153,8 @@ fn page(schema: &Value) -> String {
         page.line(&format!("\n## {title}\n\n{}\n", description(entry)));
         page.keys(entry, &|key| catalog().by_name(key).is_none());
     }
-    for kinds in catalog().kinds.chunk_by(|a, b| a.system == b.system) {
-        page.kinds(kinds);
-    }
+    let all = catalog().kinds.iter().copied();
+    page.kinds(&all.filter(|kind| kind.system.is_none()).collect::<Vec<_>>());
     page.text
 }
 

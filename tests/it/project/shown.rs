@@ -13,7 +13,12 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 /// `guide.rs` runs the examples of these pages.
 const GUIDES: [&str; 2] = ["runbooks.md", "advanced.md"];
 /// These pages are only tables.
-const TABLES: [&str; 3] = ["kinds.md", "measurements.md", "reference.md"];
+const TABLES: [&str; 4] = [
+    "kinds.md",
+    "kinds-systems.md",
+    "measurements.md",
+    "reference.md",
+];
 
 /// Returns the name and the text of each file in a folder of the project.
 fn files(folder: &str) -> Vec<(String, String)> {
