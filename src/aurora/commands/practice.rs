@@ -76,7 +76,7 @@ pub struct ClusterArgs {
     #[arg(long)]
     pub busy: bool,
     /// How many times faster than a real cluster this one waits. Without it, 60, or 300 if Firstlight answers its own
-    /// questions. Limits after which a scheduler gives up keep their real length. During a session, so does the hour
+    /// questions. Two waits are never shortened: the time until a scheduler gives up, and, during a session, the hour
     /// between two backups.
     #[arg(long)]
     pub speed: Option<f64>,
@@ -205,7 +205,7 @@ pub enum FirewallVerb {
 pub enum Power {
     /// Switch it off, as in a power failure.
     Off,
-    /// Switch it on. Its scheduler starts, too.
+    /// Switch it on. Its scheduler starts, too, unless its start is blocked.
     On,
     /// Show whether it is on.
     Status,
