@@ -71,7 +71,10 @@ impl State {
                 !phase.always && !self.is_made_permanent(model) && !self.is_taken_back(&model.id)
             })
             .flat_map(|(step, _, model)| self.irreversible_changes_of(step, model))
-            .chain(self.changes_by_watches())
+            .chain(
+                self.changes_by_watches()
+                    .filter(|_| !self.will_start_in_cleanup()),
+            )
             .collect()
     }
 
@@ -265,12 +268,30 @@ impl State {
         })
     }
 
+    /// True if a step that also runs after an abort is still to start the services.
+    fn will_start_in_cleanup(&self) -> bool {
+        self.steps_with_phases()
+            .any(|(step, phase, model)| phase.always && model.starts_service() && !step.is_closed())
+    }
+
     /// True if the runbook has its own cleanup, which also takes care of the services. Services that it leaves stopped
     /// are reported separately ([`Self::step_that_left_stopped`]).
     fn has_own_cleanup(&self) -> bool {
         self.runbook()
             .steps_with_phases()
             .any(|(phase, step)| phase.always && !is_added_undo_step(step) && !step.id.is_of_team())
+    }
+
+    /// True for a step that has led to the point of no return, in a runbook that undoes its temporary changes also after
+    /// a success. An abort then takes nothing more back than the usual end.
+    pub fn has_done_its_work(&self, id: &runbook::model::StepId) -> bool {
+        let Some((point, Happened::Yes)) = self.point_of_no_return() else {
+            return false;
+        };
+        let mut all = self.runbook().steps_with_phases();
+        let undoes_anyway =
+            all.any(|(phase, step)| phase.always && step.runs_undo() && !is_added_undo_step(step));
+        undoes_anyway && self.position(id) <= self.position(&point.id)
     }
 
     /// True if a person has started a step without actions that changes something, according to the runbook.

@@ -63,19 +63,13 @@ impl State {
             .lasting_watch_stops()
             .filter(|stop| self.exclusion(&stop.host).is_none());
         stops.map(|stop| IrreversibleChange {
-            title: self.step_title(&stop.step).to_owned(),
+            title: format!("Stop the {}", stop.service),
             hosts: vec![stop.host.clone()],
             extent: crate::Extent::Whole,
             advice: if stop.has_worked {
-                format!(
-                    "its watch has STOPPED {}, and no undo starts it",
-                    stop.service
-                )
+                "a watch has STOPPED it, and no undo starts it".to_owned()
             } else {
-                format!(
-                    "its watch has tried to stop {}, which MAY STILL RUN",
-                    stop.service
-                )
+                "a watch has tried that, but it MAY STILL RUN".to_owned()
             },
         })
     }

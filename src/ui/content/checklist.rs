@@ -114,7 +114,12 @@ impl Section<'_> {
         let has_work = self.items.iter().any(|item| !item.is_verdict_of_abort);
         let counted = self.items.iter();
         let mut counted = counted.filter(|item| !(has_work && item.is_verdict_of_abort));
-        match counted.find(|item| item.status != StepDisplayStatus::Done) {
+        let is_done = |item: &Item<'_>| item.status == StepDisplayStatus::Done;
+        let has_result = (self.items.iter()).any(|item| item.has_no_undo && is_done(item));
+        match counted.find(|item| !is_done(item)) {
+            Some(item) if has_result && item.status == StepDisplayStatus::Undone => {
+                StepDisplayStatus::Incomplete
+            }
             Some(item) => item.status,
             None if self.is_cut_off => StepDisplayStatus::Incomplete,
             None => StepDisplayStatus::Done,
@@ -260,8 +265,12 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
     let has_happened = |step: &&StepState| state.happened(&step.id) != Happened::No;
     let changed: Vec<&StepState> = steps.clone().filter(has_happened).collect();
     // The cleanup of a whole recovery also undoes steps, but those have done their work.
+    // An item of an outline is a task, which stays done. Without an outline, the mark is about the change itself.
+    let has_outline = !state.runbook().outline.is_empty();
+    let is_given_up =
+        |step: &StepState| is_aborted(state) && !(has_outline && state.has_done_its_work(&step.id));
     let is_taken_back = |step: &&StepState| {
-        (is_aborted(state) || step.id.is_of_team() && !state.is_over())
+        (is_given_up(step) || step.id.is_of_team() && !state.is_over())
             && (state.is_undone(step) || was_stopped_again(state, step))
     };
     // A change without an entry, such as a new file in a renamed directory, goes with the one that is undone. The stop
@@ -289,7 +298,7 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
     };
     let left: Vec<&StepState> = steps.clone().filter(is_left).collect();
     let is_partly_undone = |step: &&StepState| {
-        is_aborted(state) && state.has_begun_undo(&step.id) && !state.is_undone(step)
+        is_given_up(step) && state.has_begun_undo(&step.id) && !state.is_undone(step)
     };
     if changed.iter().any(is_partly_undone) {
         StepDisplayStatus::Incomplete
