@@ -28,7 +28,7 @@
 #
 # The files below run from top to bottom. One without `route` is on every route.
 # `firstlight manual procedure` compares the steps with Aurora's page, and
-# `firstlight manual kinds` explains their keys.
+# `firstlight manual kinds` and `kinds-systems` explain their keys.
 format: 1
 id: aurora-restore-from-backup
 title: Recover the Aurora schedulers
@@ -430,7 +430,7 @@ outline:
           The schedulers will start with an empty log, and know no task. A false master address keeps them away from
           Mesos until the backup is in.
         without: An empty scheduler would reach Mesos, and every running task could be killed or orphaned.
-      - title: Reinitialize the log
+      - title: Rename the old logs
         from: move-aside
         unless: plans_whole_log
         main: [move-aside, prove-isolation, initialize]

@@ -163,8 +163,8 @@
   again_from: copies
   settles: [stage-log]
   abandon: >-
-    If a scheduler has run with the new log, that log stays, and Firstlight offers the start. Otherwise {{ cluster.name }}
-    {{ outputs.verdict.if_left }}.
+    {{ cluster.name }} {{ outputs.verdict.if_left }}. The exception is a new log with which a scheduler has run: it stays, and
+    Firstlight offers the start.
   undo: inverse
   guard:
     - process: { absent_everywhere: { service: scheduler, group: schedulers } }

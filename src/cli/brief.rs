@@ -1,4 +1,4 @@
-//! `brief` (`status`): prints the status of a session in about ten lines.
+//! `brief` (`status`): prints the status of a session in about five lines.
 
 use driver::{
     locate,

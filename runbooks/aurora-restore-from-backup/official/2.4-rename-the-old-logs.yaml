@@ -3,7 +3,7 @@
 # Aurora's page deletes the logs. Here they are renamed, and the isolation is proved before a new log exists.
 
 - id: move-aside
-  title: Rename the log of every replica
+  title: Rename the old logs
   leaves: The old logs are renamed, and kept. The new ones do not exist yet.
   why: >-
     All replicas are reinitialized, never only some. Two blank ones would overrule the one that still has data,
@@ -15,7 +15,7 @@
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.aside && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
   on: schedulers
   decision:
-    headline: Reinitialize the replicated log
+    headline: Rename the old logs of {{ cluster.name }}
     means: >-
       This renames the old logs, and starts the schedulers with empty ones, isolated from Mesos. An abort puts the old logs
       back.

@@ -44,6 +44,8 @@ pub enum Topic {
     Unit,
     /// How much is lost, or will be.
     Amount,
+    /// The same for a prediction, in words that stay true once it has happened.
+    Predicted,
     /// The whole finding in a few sentences.
     Headline,
     /// The counted loss in a few words, if it is just what was predicted.

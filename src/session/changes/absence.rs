@@ -165,7 +165,7 @@ impl State {
     }
 
     /// The starts that the stop before leaving has ended, in the order of their hosts.
-    pub fn starts_ended_at_leave(&self) -> Vec<&ServiceChange> {
+    pub(crate) fn starts_ended_at_leave(&self) -> Vec<&ServiceChange> {
         let last_on = |host| self.service_changes.iter().rfind(|last| &last.host == host);
         let last = self.stopped_at_leave.iter().filter_map(last_on);
         last.filter(|change| change.is_start).collect()

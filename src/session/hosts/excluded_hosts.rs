@@ -264,7 +264,7 @@ impl State {
         let (mut tasks, mut unblocking) = (Vec::new(), Vec::new());
         for entry in self.undo.iter().rev() {
             if &entry.host == host && entry.status == UndoStatus::Open {
-                let lead = format!("to undo a change of “{}”", self.step_title(&entry.step));
+                let lead = format!("undo “{}”", self.step_title(&entry.step));
                 let is_block = self
                     .runbook_step(&entry.step)
                     .is_some_and(|model| model.changes().all(runbook::kind::Kind::blocks_start));

@@ -112,6 +112,25 @@ impl Picture {
         self.hosts.get(host)
     }
 
+    pub fn silent_hosts(&self) -> impl Iterator<Item = &HostName> {
+        let all = self.hosts.iter();
+        all.filter_map(|(host, seen)| (seen.facts.answers == Some(false)).then_some(host))
+    }
+
+    /// The first host that differs from an earlier picture.
+    pub fn first_change(&self, earlier: &Self) -> Option<Sighting> {
+        let mut all = self.hosts.iter();
+        let (host, seen) = all.find(|(host, seen)| {
+            earlier
+                .host(host)
+                .is_some_and(|old| old.facts != seen.facts)
+        })?;
+        Some(Sighting::Host {
+            host: host.clone(),
+            facts: seen.facts.clone(),
+        })
+    }
+
     pub(crate) fn came_up_at(&self) -> Option<Stamp> {
         self.came_up_at
     }

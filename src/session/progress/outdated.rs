@@ -175,7 +175,12 @@ impl State {
                 .filter(move |drift| &drift.host == host)
         };
         let gates = |host| on(host).map(|drift| drift.gate).collect::<BTreeSet<_>>();
-        let findings = |host| on(host).map(|drift| &drift.message).joined("; ");
+        let findings = |host| {
+            // Several checks can fail for one cause.
+            let mut messages: Vec<_> = on(host).map(|drift| drift.message.as_str()).collect();
+            messages.dedup();
+            messages.join("; ")
+        };
         let mut reasons = Vec::new();
         for host in hosts {
             let alike: Vec<_> = hosts

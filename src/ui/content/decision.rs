@@ -13,7 +13,7 @@ use runbook::{
     output::Output as _,
 };
 use session::{
-    RenderContext, State,
+    OutageStatus, RenderContext, State,
     shared_outputs::{TimeMark, Timeline},
 };
 use text::{
@@ -121,7 +121,10 @@ impl<'a> Decision<'a> {
             is_bad_news: decision.warns
                 || context.render_if_known(decision.alert.as_ref()).is_some()
                 || model.danger >= Danger::Destroys,
-            reason: reason.map_or_default(|text| single_spaced(&context.display(text))),
+            reason: single_spaced(
+                &(describe_outage(state, model)
+                    + &reason.map_or_default(|text| context.display(text))),
+            ),
             costs: Costs {
                 rows,
                 warnings: warnings(state, pending),
@@ -145,6 +148,21 @@ impl Answers<'_> {
         self.question
             .as_ref()
             .is_some_and(|(input, _)| !input.columns.is_empty())
+    }
+}
+
+/// The first thing to know about a start that ends the outage.
+fn describe_outage(state: &State, model: &Step) -> String {
+    if model.decision.is_none() || !model.starts_service() || state.has_prepared_flags() {
+        return String::new();
+    }
+    let cluster = &state.inventory().cluster;
+    match state.cluster_outage().map(|outage| outage.status) {
+        Some(OutageStatus::Kept) => format!("{cluster} stays down until you confirm. "),
+        Some(OutageStatus::SeenUp(_)) => {
+            format!("{cluster} is up already, so what this page predicts may have happened. ")
+        }
+        _ => String::new(),
     }
 }
 

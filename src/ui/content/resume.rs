@@ -32,7 +32,7 @@ pub fn news(state: &State) -> Option<News> {
     }));
     let losses = Losses::new(state);
     if state.point_of_no_return().is_some() && losses.facts().has_owners {
-        done.push(losses.say(Topic::Amount) + ".");
+        done.push(text::words::capitalized(&losses.say(Topic::Predicted)) + ".");
     }
     done.extend(state.describe_undone_at_pause());
     done.extend(state.unknown_blocks().map(|run| run.describe() + "."));

@@ -92,12 +92,20 @@ fn describe_change(before: &State, now: &State) -> Option<String> {
     });
     now.watch_stop_notice()
         .or_else(|| hosts.find_map(|host| host.describe_return(now.main_service())))
-        .or_else(|| model::current(now)?.0.reopen_reason.clone())
+        .or_else(|| {
+            let (step, model) = model::current(now)?;
+            let why = step.reopen_reason.as_ref()?;
+            Some(format!("“{}” has to run again: {why}", model.title))
+        })
         .or_else(|| {
             now.runbook()
                 .all_steps()
                 .find_map(|model| now.why_revisited(model))
                 .cloned()
+        })
+        .or_else(|| {
+            let change = now.picture.first_change(&before.picture)?;
+            Some(crate::report::describe_sighting(now, &change))
         })
 }
 

@@ -186,6 +186,13 @@ fn write_last_choice(state: &State, doc: &mut Doc) -> Option<()> {
     let input = plans
         .filter(|input| state.answers.contains_key(&input.id))
         .last()?;
+    let answer = crate::proposed_answer(state, input)?;
+    let mut details = Doc::new(doc.theme, doc.width);
+    view::write_details(state, &mut details, input, &answer)?;
+    details.trim_end();
+    if details.is_empty() {
+        return None;
+    }
     doc.text(TextRole::Dim, "Your plan, when you chose it:");
-    view::write_details(state, doc, input, &crate::proposed_answer(state, input)?)
+    view::write_details(state, doc, input, &answer)
 }

@@ -1,144 +1,170 @@
-//! The status of a session in about ten lines, for the incident channel or for the next person who drives it.
-//!
-//! Each line answers one question: what was found, what was done, what is running, what is unknown, what is decided
-//! next, what is at risk, how to take over.
+//! The status of a session for the incident channel: its state, the cause, the next step, the loss, and who drives. Any
+//! further line is something that has gone wrong. The report has the rest.
 
 use super::{
     course::LISTED_MAX,
-    findings::OutcomeFinding,
+    findings::{OutcomeFinding, Subject},
     status::{SessionSummary, StatusReport},
 };
-use crate::content::model::duration_in_seconds;
+use crate::{content::model::duration_in_seconds, drawing::compose::non_empty};
 use runbook::{Mode, kind::loss::Topic};
-use session::{EndReason, Tense};
+use session::EndReason;
 use text::compose::{JoinExt, only_if, prefixed};
-use text::{clean, words::count};
+use text::{clean, words::utc_time};
 
 /// Columns of the label that each line begins with.
 pub const BRIEF_LABEL_WIDTH: usize = 11;
-/// Longest line, in characters.
+/// Longest history, in characters.
 const LINE_MAX: usize = 300;
 
 pub fn write(account: &StatusReport) -> String {
     let StatusReport {
+        summary, course, ..
+    } = account;
+    let diagnosed = &summary.diagnosis;
+    let is_past =
+        !diagnosed.is_empty() && summary.over && summary.next.is_none() && summary.has_changed;
+    let mut lines = vec![
+        line(&format!("{}:", course.cluster), describe_state(account)),
+        line(
+            "cause",
+            shortened(diagnosed) + only_if(is_past, " (before the changes)"),
+        ),
+        ending_line(summary),
+        line("next", describe_next(account)),
+        line("loss", describe_loss(account)),
+        line("unknown", shortened(&join_first_few(&course.unknowns))),
+    ];
+    let findings = summary.findings.iter();
+    let troubles = findings.filter(|one| is_trouble(one.subject));
+    lines.extend(troubles.map(|one| line(one.subject.label(), one.details.clone())));
+    if summary.over {
+        lines.push(line("record", describe_record(account)));
+    } else {
+        let of_team = course.team_changes.clone();
+        lines.push(line("your team", of_team.unwrap_or_default()));
+        lines.push(line("driver", describe_driver(account)));
+    }
+    lines.concat()
+}
+
+/// True for what the session has passed over, or has left to its engineer.
+fn is_trouble(subject: Subject) -> bool {
+    subject.is_leftover()
+        || matches!(
+            subject,
+            Subject::Problem | Subject::Next | Subject::Stopped | Subject::ToDo
+        )
+}
+
+fn describe_state(account: &StatusReport) -> String {
+    let StatusReport {
         summary,
-        losses,
+        remains,
         course,
         ..
     } = account;
     let mode = match course.mode {
-        _ if course.is_practice => "PRACTICE, not a real cluster",
-        Mode::Recovery => "recovery",
-        Mode::Training => "training",
+        _ if course.is_practice => Some("PRACTICE, not a real cluster."),
+        Mode::Recovery => None,
+        Mode::Training => Some("TRAINING."),
     };
-    let has_no_driver = !course.is_driven && !summary.over;
-    let what = format!(
-        "{}; {mode}; {}{}, driven{} from the login {}",
+    let mut parts = Vec::from_iter(mode.map(str::to_owned));
+    parts.extend(summary.uptime.clone());
+    if !summary.over {
+        if !course.is_driven {
+            parts.push(format!("As of {}:", utc_time(course.last_driven_at.utc_ms)));
+        }
+        parts.extend(summary.done.clone());
+        let stopped = remains.stopped_service.as_ref();
+        parts.extend(
+            stopped
+                .filter(|_| !summary.keeps_down())
+                .map(|text| format!("{text}.")),
+        );
+    }
+    if summary.over && summary.uptime.is_none() {
+        parts.push("The session is over.".to_owned());
+    }
+    parts.extend(course.odd_services.iter().cloned());
+    parts.join(" ")
+}
+
+fn describe_next(account: &StatusReport) -> String {
+    let step = non_empty(&account.course.next);
+    let parts = step
+        .into_iter()
+        .chain(account.summary.next_event.as_deref());
+    parts.map(|part| part.trim_end_matches('.')).joined(". ")
+}
+
+fn describe_loss(account: &StatusReport) -> String {
+    let summary = &account.summary;
+    let is_loss = |one: &&OutcomeFinding| {
+        matches!(
+            one.subject,
+            Subject::Lost | Subject::Besides | Subject::Unknown | Subject::Watch
+        )
+    };
+    let found = summary.findings.iter().filter(is_loss);
+    let mut parts: Vec<_> = found.map(|one| one.details.clone()).collect();
+    if !summary.over {
+        parts.extend(describe_loss_ahead(account));
+    }
+    parts.retain(|part| !part.is_empty());
+    let sentences = parts.iter().map(|part| part.trim_end_matches('.'));
+    sentences.joined(". ")
+}
+
+fn describe_driver(account: &StatusReport) -> String {
+    let course = &account.course;
+    let took = duration_in_seconds(account.summary.took_ms);
+    if course.is_driven {
+        format!(
+            "{}, {took} into “{}”. To take over: they press q; then, on that machine: {}",
+            course.driver, course.title, course.takeover
+        )
+    } else {
+        format!(
+            "NOBODY on this machine. To go on with “{}”, as {}: {}",
+            course.title, course.driver, course.takeover
+        )
+    }
+}
+
+fn describe_record(account: &StatusReport) -> String {
+    let StatusReport {
+        summary, course, ..
+    } = account;
+    let mut findings = summary.findings.iter();
+    let has_work = findings.any(|one| one.subject.is_work() && !is_trouble(one.subject));
+    format!(
+        "{}, {}, from the login {}{}: firstlight report {}",
         course.title,
         duration_in_seconds(summary.took_ms),
-        only_if(!summary.over, " so far"),
-        only_if(has_no_driver, " by nobody now, last"),
-        course.driver
-    );
-    let diagnosed = &summary.diagnosis;
-    let is_past =
-        !diagnosed.is_empty() && summary.over && summary.next.is_none() && summary.has_changed;
-    let services_label = if has_no_driver || summary.over {
-        "last seen"
-    } else {
-        "runs"
+        course.driver,
+        only_if(has_work, "; it lists work for the owners"),
+        course.session
+    )
+}
+
+/// For history. Instructions and risks are never cut.
+fn shortened(text: &str) -> String {
+    let Some((end, _)) = text.char_indices().nth(LINE_MAX) else {
+        return text.to_owned();
     };
-    let mut lines = vec![
-        line(&format!("{}:", course.cluster), what),
-        cluster_line(summary),
-        line("to come", summary.next_event.clone().unwrap_or_default()),
-        ending_line(summary),
-        line(
-            "found",
-            diagnosed.to_owned() + only_if(is_past, " (before the changes)"),
-        ),
-        line("decided", course.decisions.clone()),
-        line("done", course.done.clone()),
-        line(services_label, course.services.clone()),
-        finding_lines(&summary.findings),
-        line(&losses.say(Topic::Unit), losses.say(Topic::Names)),
-        line("messages", losses.messages_file.clone().unwrap_or_default()),
-        line("unknown", join_first_few(&course.unknowns)),
-    ];
-    let upcoming = course.upcoming.iter();
-    lines.extend(upcoming.map(|(label, text)| line(label, text.clone())));
-    lines.push(line("at risk", describe_risks(account)));
-    if !summary.over {
-        let of_team = course.team_changes.clone();
-        lines.push(line("your team", of_team.unwrap_or_default()));
-        lines.push(line("take over", course.takeover.clone()));
-    }
-    lines.push(line(
-        "record",
-        format!("firstlight report {}", course.session),
-    ));
-    lines.concat()
+    let kept = text.split_at(end).0;
+    kept.rsplit_once(' ')
+        .map_or(kept, |(words, _)| words)
+        .to_owned()
+        + "…"
 }
 
-fn cluster_line(summary: &SessionSummary) -> String {
-    let uptime = summary.uptime.clone().unwrap_or_default();
-    let label = match summary.tense {
-        Tense::Present => "now",
-        Tense::Past => "cluster",
-    };
-    if summary.keeps_down() {
-        let rest = match summary.tense {
-            Tense::Present => {
-                "It stays down until this session continues; what is already running keeps running."
-            }
-            Tense::Past => "This session starts it only if someone resumes it.",
-        };
-        return line(label, format!("{uptime} {rest}"));
-    }
-    line(label, uptime)
-}
-
-/// Findings with the same subject share a line, unless each is a piece of work with its own commands.
-fn finding_lines(findings: &[OutcomeFinding]) -> String {
-    let told = findings.iter().filter(|one| !one.details.is_empty());
-    let by_subject = crate::drawing::compose::grouped(told.map(|one| (one.subject, &one.details)));
-    let mut lines = String::new();
-    for (subject, texts) in by_subject {
-        if subject.is_leftover() {
-            lines.extend(
-                texts
-                    .iter()
-                    .map(|text| line(subject.label(), (*text).clone())),
-            );
-        } else {
-            lines += &line(subject.label(), texts.iter().joined("; "));
-        }
-    }
-    lines
-}
-
-/// A line of the status; nothing without a text. Instructions and risks are never cut.
+/// A line of the status; nothing without a text.
 fn line(label: &str, text: String) -> String {
-    let mut text = clean::line(text).to_string();
-    if !matches!(
-        label,
-        "to do"
-            | "to undo"
-            | "stays"
-            | "next"
-            | "to tell"
-            | "to act"
-            | "watch"
-            | "to decide"
-            | "at risk"
-    ) && let Some((end, _)) = text.char_indices().nth(LINE_MAX)
-    {
-        text.truncate(end);
-        text.truncate(text.rfind(' ').unwrap_or(end));
-        text.push('…');
-    }
+    let text = clean::line(text).to_string();
     if text.is_empty() {
-        return text.clone();
+        return text;
     }
     // A long label still has a space after it.
     format!("{:<BRIEF_LABEL_WIDTH$}{text}\n", format!("{label} "))
@@ -147,7 +173,7 @@ fn line(label: &str, text: String) -> String {
 /// The line about how the session ended, or why it is ending.
 fn ending_line(summary: &SessionSummary) -> String {
     match &summary.end_reason {
-        _ if summary.over => line("ended", summary.ending.clone()),
+        _ if summary.over => line("ended", shortened(&summary.ending)),
         Some(EndReason::Abandoned { reason }) => {
             let result = summary.passed_point().map(|point| &point.result);
             let permanent = prefixed(", but not this: ", result);
@@ -169,40 +195,6 @@ fn join_first_few(items: &[String]) -> String {
     items.iter().take(LISTED_MAX).joined("; ") + &only_if(more > 0, format!("; and {more} more"))
 }
 
-/// Describes what will be lost, and what stays changed, if the session continues or stops here.
-fn describe_risks(account: &StatusReport) -> String {
-    let StatusReport {
-        summary, remains, ..
-    } = account;
-    // The findings of a finished session have all this.
-    if summary.over {
-        return String::new();
-    }
-    let mut risks = Vec::from_iter(describe_loss_ahead(account));
-    if let Some(stopped) = remains.stopped_in_clause() {
-        risks.push(format!(
-            "{stopped}, until this session or a person starts it"
-        ));
-    }
-    let mut changes = remains.counted().filter(|entry| !entry.is_of_team);
-    let number = changes.clone().count() as u64;
-    if changes.any(|entry| entry.is_partial) {
-        risks.push(format!(
-            "up to {} on the cluster, counting failed actions, until this session ends",
-            count(number, "change")
-        ));
-    } else if number == 1 {
-        risks.push(
-            "1 change stays on the cluster until this session finishes or undoes it".to_owned(),
-        );
-    } else if number > 1 {
-        risks.push(format!(
-            "{number} changes stay on the cluster until this session finishes or undoes them"
-        ));
-    }
-    risks.join("; ")
-}
-
 fn describe_loss_ahead(account: &StatusReport) -> Option<String> {
     let (summary, losses) = (&account.summary, &account.losses);
     let predicted = &losses.predicted()?.loss;
@@ -211,8 +203,7 @@ fn describe_loss_ahead(account: &StatusReport) -> Option<String> {
     match &summary.point_of_no_return {
         Some(point) if point.has_happened => {
             let is_ahead = losses.happened().is_none() && losses.facts().has_owners;
-            let amount = predicted.say(Topic::Amount);
-            is_ahead.then(|| format!("{amount}, since “{}” was done", point.title))
+            is_ahead.then(|| format!("not counted yet; {}", predicted.say(Topic::Predicted)))
         }
         _ if headline.is_empty() || summary.end_reason.is_some() => None,
         Some(point) => Some(format!(
@@ -228,11 +219,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_history_is_cut_but_a_risk_is_not() {
+    fn a_long_history_is_cut_at_a_word() {
         let text = "word ".repeat(LINE_MAX) + "last";
-        assert!(line("done", text.clone()).ends_with("word…\n"));
-        for label in ["to decide", "at risk"] {
-            assert!(line(label, text.clone()).ends_with("last\n"));
-        }
+        assert!(shortened(&text).ends_with("word…"));
+        assert_eq!(shortened("a few words"), "a few words");
     }
 }

@@ -12,7 +12,6 @@ use engine::journal::JournalRecord;
 use runbook::{
     model::{Danger, Input, InputKind, LOCAL, Step, StepId},
     plan::describe_on,
-    text::Text,
 };
 use session::{Event, RecordedAnswer, RenderContext, State, StepState};
 use text::compose::JoinExt;
@@ -155,7 +154,7 @@ fn why_repeated(state: &State, step: &StepState) -> Option<String> {
 }
 
 /// The title of a completed step. It must not claim a block that the service manager lacks.
-pub(super) fn done_title(state: &State, model: &runbook::model::Step) -> String {
+fn done_title(state: &State, model: &runbook::model::Step) -> String {
     match state.unblockable_hosts(|_, step| *step == model.id) {
         Some(hosts) => format!(
             "{} (starts could NOT be blocked on {hosts}: only a note asked people not to start it)",
@@ -416,26 +415,14 @@ fn describe_answer(state: &State, input: &Input) -> Option<String> {
 }
 
 /// The name under which an answer was offered.
-pub(super) fn choice_label(state: &State, input: &Input, text: String) -> String {
+fn choice_label(state: &State, input: &Input, text: String) -> String {
     let InputKind::Choice(choices) = &input.kind else {
         return text;
     };
     let Some(choice) = choices.iter().find(|choice| choice.value == text) else {
         return text;
     };
-    // A label with a placeholder names the recommended plan. An answers file can choose another one in a later step.
-    if is_answered_by_file(state, input) && choice.shown.as_ref().is_some_and(Text::has_placeholder)
-    {
-        return text;
-    }
     RenderContext::local(state).choice_label(choice)
-}
-
-fn is_answered_by_file(state: &State, input: &Input) -> bool {
-    let Some((Some(model), _)) = state.runbook().input(&input.id) else {
-        return false;
-    };
-    state.step(&model.id).is_some_and(|step| step.is_unattended)
 }
 
 fn new_fact(about: &str, seen: String) -> DecisionFact {

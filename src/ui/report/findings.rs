@@ -191,7 +191,7 @@ fn of_losses(
     ];
     match &losses.so_far {
         Some(gone) if losses.happened().is_none() && losses.by_step.is_empty() => {
-            all.push(loss_so_far(gone, summary, losses));
+            all.push(loss_so_far(gone, losses));
         }
         more => {
             all.extend(counted_loss(state, summary, losses, now));
@@ -208,11 +208,10 @@ fn of_losses(
     all.extend([besides, watch]);
     for clock in &summary.coming {
         let left = duration(ms_between(now.utc_ms, clock.at_ms));
-        let text = format!(
-            "{} in {left}{}",
-            clock.title,
-            prefixed(": ", clock.consequences.as_ref())
-        );
+        // What is gone already cannot be announced any more.
+        let means = clock.consequences.as_ref();
+        let means = means.filter(|_| losses.so_far.is_none());
+        let text = format!("{} in {left}{}", clock.title, prefixed(": ", means));
         all.push(finding(Subject::ToCome, text, String::new()));
     }
     // Until the end, the brief has it as a risk.
@@ -229,27 +228,11 @@ fn of_losses(
 }
 
 /// More may come, so the prediction stays.
-fn loss_so_far(gone: &str, summary: &SessionSummary, losses: &Losses) -> OutcomeFinding {
-    let clock = summary
-        .coming
-        .iter()
-        .find(|clock| clock.consequences.is_some());
-    let details = match clock {
-        Some(clock) => format!(
-            "{gone}. Prediction for the {} at {}{}",
-            clock.title,
-            utc_time(clock.at_ms),
-            prefixed(": ", clock.consequences.as_ref())
-        ),
-        None => {
-            gone.to_owned() + &prefixed(". Prediction: ", non_empty(&losses.say(Topic::Amount)))
-        }
-    };
-    // The last page has the clock in a row of its own.
-    finding(
+fn loss_so_far(gone: &str, losses: &Losses) -> OutcomeFinding {
+    let predicted = losses.say(Topic::Predicted);
+    same(
         Subject::Lost,
-        clock.map_or(details.as_str(), |_| gone).to_owned(),
-        details.clone(),
+        gone.to_owned() + &prefixed(". Prediction: ", non_empty(&predicted)),
     )
 }
 
@@ -363,7 +346,7 @@ fn work(summary: &SessionSummary, losses: &Losses) -> Vec<OutcomeFinding> {
         non_empty(&spared.unwrap_or_else(|| losses.say(Topic::Owners))),
         "",
     );
-    if !headline.is_empty() && !summary.coming.is_empty() {
+    if !headline.is_empty() && !summary.coming.is_empty() && losses.so_far.is_none() {
         headline = format!("{headline}: {}", losses.say(Topic::StillToCome));
     }
     all.push(finding(Subject::ToTell, headline, whom));

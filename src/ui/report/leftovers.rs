@@ -141,7 +141,7 @@ impl Leftovers {
     }
 
     /// `stopped_service` for the middle of a sentence.
-    pub(super) fn stopped_in_clause(&self) -> Option<String> {
+    fn stopped_in_clause(&self) -> Option<String> {
         Some(self.stopped_service.as_ref()?.replacen("The", "the", 1))
     }
 

@@ -38,11 +38,12 @@ pub use html::html;
 pub use leftovers::ChangeState;
 pub use markdown::markdown;
 pub(crate) use recommendation::has_repair_commands;
+pub(crate) use sentence::describe_sighting;
 pub use sentence::{EventNames, describe_event, title};
 pub use standing::{Standing, UndoOutlook};
 pub use status::{StatusReport, outcome};
 
-/// The status in about ten lines. `is_driven` is false if no process has the session open.
+/// The status in about five lines. `is_driven` is false if no process has the session open.
 pub fn brief(state: &session::State, now: session::Stamp, is_driven: bool) -> String {
     brief::write(&StatusReport::build(state, now, is_driven))
 }

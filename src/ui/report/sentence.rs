@@ -421,7 +421,7 @@ pub fn outcome_message(outcome: &Outcome) -> &str {
     }
 }
 
-fn describe_sighting(state: &State, sighting: &session::Sighting) -> String {
+pub(crate) fn describe_sighting(state: &State, sighting: &session::Sighting) -> String {
     use session::Sighting::{BeforeStart, Cluster, Host};
     let cluster = &state.inventory().cluster;
     match sighting {

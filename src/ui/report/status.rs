@@ -63,7 +63,7 @@ impl StatusReport {
         let mut summary = SessionSummary::new(state, now, tense, &losses);
         summary.findings = super::findings::list(state, &summary, &remains, &losses, now);
         Self {
-            course: Course::new(state, &summary, now, is_driven),
+            course: Course::new(state, now, is_driven),
             summary,
             remains,
             losses,
@@ -149,6 +149,7 @@ fn describe_coming(state: &State, now: Stamp) -> Option<String> {
         session::active_countdowns(state)
     };
     let clock = clocks.into_iter().find(|clock| clock.at_ms > now.utc_ms)?;
+    let has_begun = state.gone_so_far().so_far.is_some();
     Some(format!(
         "The {} comes at about {}, in {}{}.",
         clock.title,
@@ -159,6 +160,7 @@ fn describe_coming(state: &State, now: Stamp) -> Option<String> {
             clock
                 .consequences
                 .as_deref()
+                .filter(|_| !has_begun)
                 .map(|text| text.trim_end_matches('.'))
         )
     ))

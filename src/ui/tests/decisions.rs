@@ -363,9 +363,9 @@ fn the_brief_shows_the_status_and_can_be_copied() {
     fixture.char('B');
     let screen = fixture.screen();
     for expected in [
-        "Choose the way: copy",
-        "Stop every scheduler (asks for a phrase)",
-        "firstlight resume",
+        "Nothing was changed yet",
+        "to decide: Stop every scheduler",
+        "To take over",
     ] {
         assert!(screen.contains(expected), "{expected}: {screen}");
     }

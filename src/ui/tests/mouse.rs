@@ -24,7 +24,7 @@ fn a_click_selects_an_answer_and_a_click_on_the_hint_chooses_it() {
 #[test]
 fn clicks_tick_and_open_but_do_not_reach_behind_a_dialog() {
     let mut fixture = Fixture::recovery();
-    fixture.click("Accept these");
+    fixture.click("I have read");
     assert_eq!(fixture.state.acknowledged.len(), 2);
     fixture.click("[?] help");
     assert!(matches!(

@@ -217,13 +217,17 @@ fn service_cell(scene: Scene<'_>, host: &HostName, answers: Option<bool>) -> Cel
         .leader
         .and_then(|leader| leader.running_members.as_ref());
     let is_open = members.and_then(|members| members.open_ports.get(host.as_str()).copied());
+    // The session's own finding can be minutes old.
+    let may_run = seen.is_none_or(|(_, runs)| runs == Some(true));
     let (text, role) = match (state.exclusion(host), runs) {
         (Some(excluded), _) if excluded.repair_note.is_none() => match excluded.last_finding() {
-            Finding::Fails => ("excluded, RUNS", TextRole::Bad),
-            Finding::Holds | Finding::Unknown => ("excluded", TextRole::Warn),
+            Finding::Fails if may_run => ("excluded, RUNS", TextRole::Bad),
+            Finding::Fails | Finding::Holds | Finding::Unknown => ("excluded", TextRole::Warn),
         },
         _ if answers == Some(false) => ("no answer", TextRole::Bad),
-        _ if state.unwanted_service().is_some_and(|(on, _)| on == host) => ("RUNS", TextRole::Bad),
+        _ if may_run && state.unwanted_service().is_some_and(|(on, _)| on == host) => {
+            ("RUNS", TextRole::Bad)
+        }
         // The status line counts ports, and asks at other moments.
         (_, Some(true)) if is_open == Some(false) => ("runs, port DOWN", TextRole::Warn),
         (_, Some(false)) if is_open == Some(true) => ("port open", TextRole::Warn),

@@ -72,7 +72,7 @@ pub fn write_page(scene: Scene<'_>, doc: &mut Doc) {
         let label = if runbook.consequences.is_empty() {
             "Start"
         } else {
-            "Accept these consequences, and start"
+            "I have read the consequences. Start"
         };
         doc.item(
             PageItem::Consequences,

@@ -7,7 +7,7 @@ use crate::{
     drawing::{compose::grouped, doc::Doc, theme::TextRole},
 };
 use runbook::model::{HostName, LOCAL};
-use session::{Finding, ProofResult, Stamp};
+use session::{Finding, Proof, ProofResult, Stamp};
 use text::{
     compose::{only_if, phrase},
     words::count,
@@ -18,22 +18,11 @@ pub fn write(grid: &ProofGrid<'_>, has_rows: bool, now: Option<Stamp>, doc: &mut
     if has_rows && !grid.rows.is_empty() {
         write_rows(grid, doc);
     }
-    for proof in &grid.open {
-        let (finding, result) = match proof.result {
-            ProofResult::Found(finding) => (finding, proof.message),
-            ProofResult::Overridden => (Finding::Unknown, "overridden"),
-            ProofResult::NotChecked => (Finding::Unknown, "not checked"),
-        };
-        doc.finding(
-            "",
-            finding,
-            &format!("{}{}: {result}", proof.say, place(&proof.hosts)),
-        );
-    }
+    write_open(&grid.open, doc);
     let age = grid
         .oldest
         .zip(now)
-        .map(|(oldest, now)| model::duration_in_seconds(now.since(oldest)));
+        .map(|(oldest, now)| model::duration_in_seconds(now.since(oldest).max(1_000)));
     let when = phrase(" ", age, " ago");
     let sum = match (grid.passed as u64, grid.guards as u64) {
         (0, 0) => return,
@@ -45,6 +34,35 @@ pub fn write(grid: &ProofGrid<'_>, has_rows: bool, now: Option<Stamp>, doc: &mut
         ),
     };
     doc.text(TextRole::Dim, &sum);
+}
+
+/// The checks that have not passed. One cause gets one sentence. Checks without a result on the same hosts count as one
+/// cause, although each words it in its own way.
+fn write_open(open: &[Proof<'_>], doc: &mut Doc) {
+    let by_cause = open.iter().map(|proof| {
+        let (finding, result) = match proof.result {
+            ProofResult::Found(finding) => (finding, proof.message),
+            ProofResult::Overridden => (Finding::Unknown, "overridden"),
+            ProofResult::NotChecked => (Finding::Unknown, "not checked"),
+        };
+        let has_no_result = proof.result == ProofResult::Found(Finding::Unknown);
+        let cause = (finding, &proof.hosts, only_if(!has_no_result, result));
+        (cause, (proof.say, result))
+    });
+    for ((finding, hosts, _), checks) in grouped(by_cause) {
+        let Some((say, result)) = checks.first() else {
+            continue;
+        };
+        let others = only_if(
+            checks.len() > 1,
+            format!(", and {}", count(checks.len() as u64 - 1, "other check")),
+        );
+        doc.finding(
+            "",
+            finding,
+            &format!("{say}{others}{}: {result}", place(hosts)),
+        );
+    }
 }
 
 fn place(hosts: &[&HostName]) -> String {
@@ -106,5 +124,36 @@ fn write_as_list(grid: &ProofGrid<'_>, doc: &mut Doc) {
             };
             doc.finding("", finding, &format!("{}{place}", row.label));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_silent_host_gets_one_line_and_each_failure_its_own() {
+        let (step, host) = ("stop".into(), HostName::from("s1"));
+        let proof = |say, finding, message| Proof {
+            step: &step,
+            say,
+            result: ProofResult::Found(finding),
+            hosts: vec![&host],
+            message,
+            at: None,
+            gate: 0,
+        };
+        let open = [
+            proof("it runs", Finding::Unknown, "s1 is off"),
+            proof("it leads", Finding::Unknown, "no connection"),
+            proof("it is staged", Finding::Unknown, "s1 is off"),
+            proof("its flags fit", Finding::Fails, "they are the usual ones"),
+        ];
+        let text = Doc::render_text(100, |doc| write_open(&open, doc));
+        assert_eq!(text.trim().lines().count(), 2, "{text}");
+        assert!(
+            text.contains("it runs, and 2 other checks (s1): s1 is off"),
+            "{text}"
+        );
     }
 }

@@ -140,7 +140,7 @@ fn a_staged_backup_is_gone_after_the_stop_before_leaving() {
         walk.secure();
         let brief = ui::report::brief(&walk.sim.state, walk.sim.now, false);
         assert!(
-            brief.contains("was STOPPED before leaving on s1, s2, s3"),
+            brief.contains("The scheduler is stopped on s1, s2, s3"),
             "{brief}"
         );
         let stopped = "The old logs are renamed, and kept. The new ones are empty. The scheduler is stopped on s1, s2, s3.";

@@ -7,6 +7,7 @@ use super::{
     walk::Simulation,
 };
 use practice::Scenario;
+use ratatui::crossterm::event::KeyCode;
 use session::Event;
 use ui::{ScriptedWizard, report};
 
@@ -31,6 +32,7 @@ fn page(walk: &mut Simulation) -> String {
 #[test]
 fn the_start_names_the_scheduler_that_it_would_restart() {
     at_page("start-normal", |walk| {
+        assert!(page(walk).contains("west stays down until you confirm"));
         assert!(!page(walk).contains("RESTARTED"));
         let start = |walk: &mut Simulation| {
             (0..3).for_each(|at| walk.sim.world.start(at));
@@ -60,6 +62,11 @@ fn the_brief_of_another_process_has_a_cluster_that_a_colleague_has_started() {
         assert!(brief.contains("west is UP"), "{brief}");
         assert!(brief.contains("This session has not started it"), "{brief}");
         assert!(!brief.contains("are stopped"), "{brief}");
+        let said = page(walk);
+        assert!(
+            said.contains("may have happened") && !said.contains("stays down"),
+            "{said}"
+        );
     });
 }
 
@@ -75,6 +82,20 @@ fn the_outage_ends_when_the_cluster_serves_and_not_when_the_session_goes_on() {
         let state = walk.sim.replay();
         let (_, _, served) = state.outage().unwrap();
         assert!(served.unwrap().utc_ms <= came_up.utc_ms);
+    });
+}
+
+#[test]
+fn the_banner_of_an_outdated_page_names_the_host_that_has_changed() {
+    at_page("start-normal", |walk| {
+        let mut wizard = ScriptedWizard::default();
+        let typed = [KeyCode::Char('s'), KeyCode::Char('t')];
+        wizard.press(walk, &typed);
+        wizard.screen(walk);
+        walk.sim.world.start(1);
+        walk.look();
+        let said = crate::screen::flowed(&wizard.screen(walk));
+        assert!(said.contains("seen on s2: the scheduler runs"), "{said}");
     });
 }
 
@@ -95,6 +116,30 @@ fn a_host_that_dies_is_noticed_before_the_phrase_of_the_commit() {
         walk.compare_views_after(dies).unwrap();
         let said = page(walk);
         assert!(!said.contains("type to confirm: overwrite"), "{said}");
+        let brief = report::brief(&walk.sim.replay(), walk.sim.now, true);
+        let silent = format!("NO ANSWER from s{}", leader + 1);
+        assert!(brief.contains(&silent), "{brief}");
+    });
+}
+
+#[test]
+fn the_stop_by_a_watch_is_not_told_as_a_rename_that_stays() {
+    at_page("commit", |walk| {
+        walk.sim.world.stop(2);
+        walk.sim.world.machines[2].flags = Flags::Own;
+        walk.sim.world.start(2);
+        while walk.sim.state.watch_stop_notice().is_none() {
+            assert!(walk.run_next());
+        }
+        assert!(!page(walk).contains("can undo in part"));
+        walk.abandon();
+        walk.follow_file(&answers(Scenario::CorruptLog), &|walk| {
+            walk.sim.state.is_over()
+        });
+        let brief = report::brief(&walk.sim.state, walk.sim.now, false);
+        let mut stays = brief.lines().filter(|line| line.starts_with("stays"));
+        assert!(!stays.any(|line| line.contains("Rename")), "{brief}");
+        assert!(brief.contains("the old data is back"), "{brief}");
     });
 }
 

@@ -44,7 +44,7 @@ fn commit(walk: &Simulation, account: &StatusReport, checklist: &str) -> Result<
     let step = state.step(&"commit".into()).unwrap();
     let point = account.summary.point_of_no_return.as_ref();
     let point = point.filter(|point| point.title == state.step_title(&step.id));
-    let done = &account.course.done;
+    let done = account.summary.done.as_deref().unwrap_or_default();
     let is_called_done = point.is_some_and(|point| point.has_happened)
         || done.contains("The backup is committed")
         || checklist.contains("Commit it: done")
@@ -60,6 +60,18 @@ fn commit(walk: &Simulation, account: &StatusReport, checklist: &str) -> Result<
     ensure(
         !is_denied || world.commits.is_empty(),
         "a commit that has happened",
+    )?;
+    let undone = [
+        "Isolate from Mesos",
+        "Elect a leader",
+        "Stage it on the leader",
+    ];
+    ensure(
+        !step.is_done()
+            || !undone
+                .iter()
+                .any(|item| checklist.contains(&format!("{item}: undone"))),
+        "the steps that have led to a commit",
     )?;
     ensure(
         !step.is_done() || point.is_some_and(|point| point.has_happened),
@@ -121,12 +133,12 @@ fn old_logs(walk: &Simulation, account: &StatusReport, checklist: &str) -> Resul
     let is_any_aside = (0..HOSTS.len()).any(is_aside);
     let was_renamed = (account.remains.changed.iter()).any(|entry| entry.step == renaming);
     ensure(
-        !checklist.contains("Reinitialize the log: undone") || !is_any_aside,
+        !checklist.contains("Rename the old logs: undone") || !is_any_aside,
         "logs that are still renamed",
     )?;
     ensure(
-        !checklist.contains("Reinitialize the log: done,")
-            && !checklist.contains("Reinitialize the log: done\n")
+        !checklist.contains("Rename the old logs: done,")
+            && !checklist.contains("Rename the old logs: done\n")
             || !was_renamed
             || is_any_aside
             || !state.excluded_hosts.is_empty()

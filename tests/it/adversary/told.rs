@@ -73,7 +73,7 @@ fn an_abort_before_the_commit_ticks_no_restore() {
             let checklist = ui::checklist_text(&walk.sim.state, walk.sim.now);
             for mark in [
                 "Stop the schedulers: done",
-                "Reinitialize the log: undone",
+                "Rename the old logs: undone",
                 "Elect a leader: undone",
             ] {
                 assert!(checklist.contains(mark), "{checklist}");
@@ -88,6 +88,20 @@ fn an_abort_before_the_commit_ticks_no_restore() {
             );
         });
     }
+}
+
+#[test]
+fn an_abort_after_the_commit_marks_no_phase_as_undone() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "start-normal");
+        walk.abandon();
+        walk.follow_file(&text, &|walk| walk.sim.state.is_over());
+        let mut wizard = ScriptedWizard::default();
+        wizard.size = Some((72, 24));
+        let page = wizard.screen(walk);
+        assert!(page.contains("✓ Restore") && !page.contains('↶'), "{page}");
+    });
 }
 
 #[test]
@@ -133,7 +147,7 @@ fn an_abort_does_not_call_a_rename_by_hand_undone() {
         walk.follow_file(&text, &|walk| walk.sim.state.is_over());
         let checklist = ui::checklist_text(&walk.sim.state, walk.sim.now);
         assert!(
-            checklist.contains("Reinitialize the log: done"),
+            checklist.contains("Rename the old logs: done"),
             "{checklist}"
         );
         let page = ui::last_page_text(&walk.sim.state, walk.sim.now, 300);

@@ -142,6 +142,10 @@ fn status_line(walk: &Simulation, screen: &str) -> Result<(), String> {
     let says = |words: &str| screen.contains(words);
     ensure(serves || !says(" UP for"), "a cluster that is down")?;
     ensure(serves || !says("users can work"), "users who can work")?;
+    ensure(
+        !serves || !says("stays down until"),
+        "a cluster that stays down",
+    )?;
     ensure(!serves || !says(" DOWN for"), "a cluster that is up")
 }
 
@@ -150,11 +154,15 @@ fn table_of_hosts(walk: &Simulation, screen: &str) -> Result<(), String> {
         .lines()
         .skip_while(|line| !line.contains("Hosts, checked"));
     ensure(table.next().is_some(), "the age of its table of hosts")?;
+    let mut rows = 0;
     for line in table {
-        let words: Vec<_> = line.split_whitespace().collect();
-        let Some(at) = words.iter().take(3).find_map(|word| host_index(word)) else {
+        // The checklist stands to its left.
+        let row = line.rsplit('│').nth(1).unwrap_or_default();
+        let words: Vec<_> = row.split_whitespace().collect();
+        let Some(at) = words.iter().take(2).find_map(|word| host_index(word)) else {
             continue;
         };
+        rows += 1;
         let machine = &walk.sim.world.machines[at];
         let answers = machine.on && machine.answers;
         for (word, is_true) in [
@@ -168,7 +176,10 @@ fn table_of_hosts(walk: &Simulation, screen: &str) -> Result<(), String> {
             ensure(!words.contains(&word) || is_true && answers, &claim)?;
         }
     }
-    Ok(())
+    ensure(
+        rows == ui::table_hosts(&walk.sim.state).len(),
+        "the number of hosts",
+    )
 }
 
 /// The page names each scheduler that its confirmation would restart.
@@ -208,7 +219,6 @@ fn briefs(walk: &Simulation) -> Result<(), String> {
     let mut claims = vec![
         (" is UP".to_owned(), world.serves()),
         (" is DOWN".to_owned(), !world.serves()),
-        ("stays down".to_owned(), !world.serves()),
         ("schedulers are stopped".to_owned(), !(0..3).any(runs_on)),
     ];
     claims.extend((0..3).map(|at| (format!("stays stopped on s{}", at + 1), !runs_on(at))));

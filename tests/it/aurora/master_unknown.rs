@@ -254,8 +254,8 @@ async fn the_time_of_the_first_reconciliation_comes_from_the_flags_file() {
     );
     let check = json!({ "replicas": "last", "master": server(&scheduler_state(None)), "flags_var": "flags_file" });
     for (flags, words) in [
-        ("-cluster_name=west\n", "comes 31m"),
-        ("-reconciliation_schedule_spread=5mins\n", "comes 6m"),
+        ("-cluster_name=west\n", "tasks 31m"),
+        ("-reconciliation_schedule_spread=5mins\n", "tasks 6m"),
         (
             "-reconciliation_initial_delay=15secs\n-reconciliation_schedule_spread=15secs\n",
             "as soon as",

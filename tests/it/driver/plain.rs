@@ -178,7 +178,7 @@ fn plain_mode_resumes_a_session_that_the_wizard_started() {
     let home = Home::new();
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
-    terminal.follow_until(|text| shows_decision(text, "Reinitialize the replicated log"));
+    terminal.follow_until(|text| shows_decision(text, "Rename the old logs of"));
     // Quitting would also stop the practice cluster, so simulate a lost connection.
     terminal.signal(Signal::KILL);
     terminal.code();

@@ -273,10 +273,7 @@ fn restore_resumes_without_a_host_that_died_midway() {
     rig.verify();
     // The changes made before the host died are still there, and are listed.
     let listed = rig.run(&["sessions"]).expect(0).out;
-    assert!(
-        listed.contains("when s3 returns: (1) to undo a change"),
-        "{listed}"
-    );
+    assert!(listed.contains("when s3 returns: (1) undo “"), "{listed}");
     let home = rig.cluster().layout().home(DEAD);
     before.put_flags_back(home.dir());
     // The next step may already have moved the log aside.

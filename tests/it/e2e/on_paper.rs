@@ -164,7 +164,7 @@ fn follow_the_plan(rig: &Rig, is_short: bool) {
         fs::write(file, edited).unwrap();
     }
     for title in [
-        "Rename the log of every replica",
+        "Rename the old logs",
         "Prove that every",
         "Forbid starts again",
         "Initialize every replica",

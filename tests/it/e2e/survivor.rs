@@ -32,7 +32,7 @@ fn a_takeover_builds_the_recovered_log_from_the_renamed_ones() {
     for command in [&["sessions"][..], &["brief", "last"]] {
         let told = rig.run(command).expect(0).out;
         let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(told.contains("practice is DOWN since"), "{told}");
+        assert!(told.contains("practice was DOWN, since"), "{told}");
     }
     // The guard refuses to rename the log of s2.
     let log = rig.cluster().layout().home("s2").log_dir();

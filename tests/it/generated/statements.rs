@@ -219,16 +219,10 @@ fn happened(walk: &Walk, said: &Said, step: &GeneratedStep) -> Verdict {
         format!("“{title}” was done"),
         format!("Outcome{number}"),
     ];
-    let mut listed = said
-        .brief
-        .lines()
-        .filter_map(|line| line.strip_prefix("done "));
-    let is_listed = listed.any(|list| list.split(';').any(|one| one.trim() == title));
     let claim = said.line_with(&claims.each_ref().map(String::as_str));
-    ensure(
-        claim.is_none() && !is_listed || is_complete(walk, step),
-        || format!("{title} has not happened: {claim:?}"),
-    )?;
+    ensure(claim.is_none() || is_complete(walk, step), || {
+        format!("{title} has not happened: {claim:?}")
+    })?;
     let has_begun_on = |host: &&str| walk.sim.world.parts_made(step, host) > 0;
     for host in step.hosts().iter().copied().filter(has_begun_on) {
         let denial = format!("{host}: refused, nothing was done");

@@ -73,7 +73,7 @@ fn a_recovery_in_the_wizard_survives_a_reboot_of_a_host() {
     );
     block_traffic(&mut terminal);
     begin(&mut terminal);
-    terminal.follow_until(|text| shows_decision(text, "Reinitialize the replicated log"));
+    terminal.follow_until(|text| shows_decision(text, "Rename the old logs of"));
     let rules = |site: &mut Site| site.machine("s2").shell("nft list ruleset");
     assert!(rules(&mut site).contains("table inet firstlight_"));
     site.machine("s2").crash();

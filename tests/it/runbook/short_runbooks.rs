@@ -349,9 +349,5 @@ fn a_prediction_warns_before_the_first_change_and_stops_nothing() {
         matches!(&originals[..], [name] if name.starts_with(".f.") && name.ends_with('~')),
         "{originals:?}"
     );
-    assert!(
-        !home
-            .run("brief last", "", 0)
-            .contains("stays on the cluster")
-    );
+    assert!(!home.run("brief last", "", 0).contains("to undo"));
 }

@@ -294,7 +294,7 @@ fn abandon_skips_an_excluded_host_and_lists_its_changes() {
     assert!(sim.done.iter().all(|(_, host, _)| !is_dead_host(host)));
     let ends = follow_ups(&sim.state);
     assert!(
-        matches!(ends.as_slice(), [only] if only.contains("to undo a change")),
+        matches!(ends.as_slice(), [only] if only.contains("undo “")),
         "{ends:?}"
     );
     sim.send(&Command::MarkRepaired {
@@ -331,7 +331,7 @@ fn a_step_settles_no_change_on_an_excluded_host() {
     };
     assert!(sim.state.is_over() && open("s3") && !open("s1"));
     assert!(
-        follow_ups(&sim.state)[0].contains("to undo a change"),
+        follow_ups(&sim.state)[0].contains("undo “"),
         "{:?}",
         follow_ups(&sim.state)
     );
@@ -581,7 +581,7 @@ fn a_step_on_another_host_does_not_settle_the_block_of_an_excluded_one() {
     sim.run().unwrap();
     sim.settle(100);
     assert_eq!(sim.state.open_change_count(), 0);
-    assert!(follow_ups(&sim.state)[0].contains("to undo a change"));
+    assert!(follow_ups(&sim.state)[0].contains("undo “"));
 }
 
 #[test]

@@ -532,48 +532,39 @@ fn the_brief_shows_status_decision_and_risk_in_each_phase() {
     for (step, says) in [
         (
             "stop-schedulers",
-            [
-                "done       no changes yet",
-                "to decide  Stop every scheduler (asks for a phrase)",
-            ],
+            ["Nothing was changed yet", "to decide: Stop every scheduler"],
         ),
         (
             "move-aside",
-            [
-                "STOPPED by this session on s1, s2, s3; 2s ago: 44 tasks run",
-                "until this session continues; ",
-            ],
+            ["practice is DOWN since", "next       to decide: "],
         ),
         (
             "commit",
             [
-                "to decide  Commit (asks for a phrase)",
-                "at risk    with the restore: 6 tasks of 4 jobs will be KILLED",
+                "next       to decide: Commit",
+                "loss       with the restore: 6 tasks of 4 jobs will be KILLED",
             ],
         ),
         (
             "reconciled",
-            [
-                "45 tasks run; framework ",
-                "The first sweep comes at about ",
-            ],
+            ["(runs now)", "The first sweep comes at about "],
         ),
     ] {
         let text = at(step);
         for says in says {
             assert!(text.contains(says), "{step}: {says:?} is not in\n{text}");
         }
+        assert!(text.contains("driver     root on vm, "), "{text}");
         assert!(
-            text.contains(
-                "take over  root on vm presses q; then, on that machine: firstlight resume "
-            ),
+            text.contains("on that machine: firstlight resume "),
             "{text}"
         );
+        assert!(text.lines().count() <= 5, "{text}");
     }
     let state = fold(&records);
     let text = brief(&state, state.last_event_at, true);
     assert!(
-        text.contains("lost       6 tasks") && !text.contains("take over"),
+        text.contains("loss       6 tasks") && !text.contains("take over"),
         "{text}"
     );
 }
@@ -650,7 +641,7 @@ fn every_prefix_of_a_journal_has_a_report() {
         };
         let brief = brief(&state, now, true);
         assert!(
-            brief.starts_with("west: ") && (4..=16).contains(&brief.lines().count()),
+            brief.starts_with("west: ") && (3..=10).contains(&brief.lines().count()),
             "{brief}"
         );
         assert_eq!(

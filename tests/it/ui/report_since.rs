@@ -1,7 +1,7 @@
 //! The brief and the report must not show facts that later steps have outdated.
 
 use crate::{
-    session::sim::{Healthy, Sim, World, report},
+    session::sim::{Sim, World, report},
     typed::{Typed, typed},
 };
 use actions::kinds::Files;
@@ -231,45 +231,9 @@ fn a_command_for_an_excluded_host_has_its_own_line() {
     .unwrap();
     let task = &sim.state.follow_ups()[0].tasks[0];
     assert!(
-        task.starts_with("to undo a change of “") && task.contains("”:\nsudo mv "),
+        task.starts_with("undo “") && task.contains("”:\nsudo mv "),
         "{task}"
     );
     let line = sim.state.follow_ups()[0].describe();
     assert!(line.contains("”: `sudo mv "), "{line}");
-}
-
-#[test]
-fn the_facts_of_the_next_decision_follow_one_full_stop() {
-    let runbook = "format: 1\nid: own\ntitle: T\nphases: [{ title: P, steps: [{ title: Stop, decision: \
-        { headline: Stop it, means: Nothing answers., facts: [{ as: First, text: Pause it. }, { as: Plan, text: copy }] } }] }]\n";
-    let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
-    sim.begin();
-    sim.settle(20);
-    let text = brief(&sim.state, sim.now, true);
-    assert!(
-        text.contains("Stop it: Nothing answers. First: Pause it. Plan: copy"),
-        "{text}"
-    );
-}
-
-#[test]
-fn an_answers_file_is_not_said_to_have_chosen_the_offer_on_the_page() {
-    let runbook = "format: 1\nid: own\ntitle: T\nphases: [{ title: P, steps: [{ title: Choose, danger: reads, inputs: \
-        [{ id: course, title: What, type: choice, choices: [{ choice: restore, shown: 'the best of {{ session.mode }}' }] }] }, \
-        { title: Stop }] }]\n";
-    for (unattended, decided) in [(false, "the best of recovery"), (true, "restore")] {
-        let mut sim = Sim::new(runbook, Mode::Recovery, Healthy);
-        sim.begin();
-        sim.answer_input("course", "restore").unwrap();
-        sim.send(&Command::Run {
-            step: "choose".into(),
-            typed: None,
-            shown: "shown".to_owned(),
-            seen_seq: sim.state.seq,
-            unattended,
-        })
-        .unwrap();
-        let text = brief(&sim.state, sim.now, true);
-        assert!(text.contains(&format!("Choose: {decided}\n")), "{text}");
-    }
 }

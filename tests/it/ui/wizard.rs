@@ -232,7 +232,7 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
     let mut terminal = home.open((24, 80));
     begin(&mut terminal);
     let flags = home.flags();
-    terminal.follow_until(|text| shows_decision(text, "Reinitialize the replicated log"));
+    terminal.follow_until(|text| shows_decision(text, "Rename the old logs of"));
     assert_ne!(home.flags(), flags);
     terminal.signal(Signal::KILL);
     terminal.code();

@@ -23,6 +23,10 @@ pub(super) fn say(loss: &TaskLoss, topic: Topic) -> String {
         (Topic::Doubt, Source::Count(outcome)) => outcome.unknown.clone().unwrap_or_default(),
         (Topic::AsPredicted | Topic::Doubt, _) => String::new(),
         (Topic::Unit, _) => "tasks".to_owned(),
+        (Topic::Predicted, Source::Backup) if !prediction.total.is_empty() => {
+            format!("the restore kills {}", prediction.total)
+        }
+        (Topic::Predicted, _) => say(loss, Topic::Amount),
         (Topic::Amount, Source::Count(outcome)) => describe_gone(outcome),
         (Topic::Amount, _) if prediction.killed.kills_text.is_empty() => {
             words::count(loss.totals.tasks, "task") + " will be KILLED"

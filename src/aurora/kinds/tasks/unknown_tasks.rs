@@ -116,11 +116,10 @@ impl Probe for UnknownTasks {
         if let Some(var) = &self.flags_var {
             let when = match self.shortest_delay(context, var).await {
                 Ok(Duration::ZERO) => {
-                    "The first implicit reconciliation comes as soon as a scheduler has registered."
-                        .to_owned()
+                    "Aurora kills unknown tasks as soon as a scheduler has registered.".to_owned()
                 }
                 Ok(delay) => format!(
-                    "The first implicit reconciliation comes {} after a scheduler has registered.",
+                    "Aurora kills unknown tasks {} after a scheduler has registered.",
                     time_text(delay)
                 ),
                 Err(why) => format!("It is unknown when Aurora kills unknown tasks: {why}."),

@@ -872,7 +872,7 @@ proptest! {
 fn an_abort_promises_a_block_only_if_one_is_possible() {
     for can_block in [true, false] {
         let said = judge(&VerdictInput::default()).describe_abort(can_block);
-        assert_eq!(said.contains("it blocks their start"), can_block);
+        assert_eq!(said.contains("has stopped can start"), can_block);
         assert_eq!(said.contains("CAN STILL START"), !can_block);
     }
 }

@@ -565,7 +565,7 @@ impl LogVerdict {
             "can start again with the log that it had".to_owned()
         } else if can_block_starts {
             format!(
-                "STAYS DOWN: {RISK}. If this session has stopped them, it blocks their start after the undo"
+                "STAYS DOWN: {RISK}. After the undo, no scheduler that this session has stopped can start"
             )
         } else {
             format!(
