@@ -133,7 +133,8 @@ impl ClusterLocks {
                     holder.owner.session
                 );
             } else if !give_up_own_lock(sessions, &holder, &lock, policy)? {
-                return Err(locked_error(sessions, &holder, cluster));
+                let newest = with_newest_copy(&held).unwrap_or(&holder);
+                return Err(locked_error(sessions, newest, cluster));
             }
             for other in &held {
                 runtime.block_on(places.release(&other.owner));
@@ -463,8 +464,16 @@ pub async fn session_in_the_way(state: &State, hosts: &Hosts) -> Option<String> 
 }
 
 fn locked_error(sessions: &SessionStore, holder: &FoundLock, cluster: &str) -> anyhow::Error {
+    // A host that was away has an old record.
+    let holder = &with_local_copy(sessions, holder.clone());
+    let is_over = state_from_copy(holder).is_ok_and(|state| state.is_over());
+    let does = if is_over {
+        "has left its lock"
+    } else {
+        "is at work"
+    };
     let why = format!(
-        "nothing was started, because ANOTHER SESSION is at work on {}: {}. {}",
+        "nothing was started, because ANOTHER SESSION {does} on {}: {}. {}",
         holder.owner.cluster,
         describe_lock(holder),
         how_to_continue(sessions, holder, cluster)

@@ -97,6 +97,23 @@ fn a_sticky_directory_keeps_a_second_session_out() {
 }
 
 #[test]
+fn an_old_record_on_a_host_is_not_told_as_the_state_of_its_session() {
+    let site = Site::new(0o1777);
+    site.run("first");
+    let claims = fs::read_dir(site.path("locks/shop.session")).unwrap();
+    let mut copies = claims.map(|claim| claim.unwrap().path().join("journal.jsonl"));
+    let copy = copies.find(|path| path.exists()).unwrap();
+    let whole = fs::read_to_string(&copy).unwrap();
+    let lines = whole.split_inclusive('\n');
+    let old: String = lines
+        .take_while(|line| !line.contains("step_done"))
+        .collect();
+    fs::write(copy, old).unwrap();
+    let second = site.run("first");
+    assert!(second.contains("not finished, at “Check”"), "{second}");
+}
+
+#[test]
 fn the_lock_of_another_user_is_not_read_there() {
     if !needs::that(rustix::process::geteuid().is_root(), "needs root") {
         return;
