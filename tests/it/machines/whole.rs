@@ -55,7 +55,7 @@ fn block_traffic(terminal: &mut Terminal) {
     }
     // The cursor stops at the first line.
     terminal.press(&UP.repeat(3));
-    terminal.wait("▸ Accept");
+    terminal.wait("▸ I have read");
 }
 
 /// One machine loses power while all logs are moved aside. Its firewall rules are lost and are set again, its scheduler is
