@@ -294,7 +294,7 @@ fn training_on_a_healthy_cluster_works_in_plain_mode() {
 
 fn assert_report_says_down_and_lists_no_lifted_block(drill: &Drill) {
     let [report, brief] = ["report", "brief"].map(|command| drill.firstlight(&[command, "last"]));
-    assert!(brief.contains("left STOPPED on m2, m3"), "{brief}");
+    assert!(brief.contains("practice-etcd is DOWN"), "{brief}");
     let (page, _) = report.split_once("Step by step").unwrap();
     assert!(
         page.contains("still DOWN")
