@@ -100,6 +100,14 @@ fn a_sticky_directory_keeps_a_second_session_out() {
 fn an_old_record_on_a_host_is_not_told_as_the_state_of_its_session() {
     let site = Site::new(0o1777);
     site.run("first");
+    let mut sessions = fs::read_dir(site.path("first/firstlight/sessions")).unwrap();
+    let earlier = sessions.next().unwrap().unwrap().file_name();
+    fs::remove_file(site.path("file")).unwrap();
+    let answers = "--answers answers.yaml";
+    site.firstlight(
+        "first",
+        &format!("run ./change.yaml --cluster ./shop.yaml {answers} --beside"),
+    );
     let claims = fs::read_dir(site.path("locks/shop.session")).unwrap();
     let mut copies = claims.map(|claim| claim.unwrap().path().join("journal.jsonl"));
     let copy = copies.find(|path| path.exists()).unwrap();
@@ -109,8 +117,9 @@ fn an_old_record_on_a_host_is_not_told_as_the_state_of_its_session() {
         .take_while(|line| !line.contains("step_done"))
         .collect();
     fs::write(copy, old).unwrap();
-    let second = site.run("first");
-    assert!(second.contains("not finished, at “Check”"), "{second}");
+    let said = site.firstlight("first", &format!("resume {} {answers}", earlier.display()));
+    let (_, refusal) = said.split_once("ANOTHER SESSION").expect(&said);
+    assert!(refusal.contains("not finished, at “Check”"), "{said}");
 }
 
 #[test]
