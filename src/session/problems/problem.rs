@@ -407,7 +407,10 @@ impl State {
                     change.step == model.id && change.must_repeat && !model.starts_service()
                 }) {
                     Some(stop) => {
-                        format!("The {} on {} did not stay stopped", stop.service, stop.host)
+                        format!(
+                            "The {} on {} has to be stopped again",
+                            stop.service, stop.host
+                        )
                     }
                     None => format!("“{title}” has to run again"),
                 }
