@@ -133,6 +133,11 @@ impl Groups<'_> {
             }
             self.by_host_count += 1;
             order.value = self.by_host_count.into();
+            // A quoted value is read again from its text.
+            order.node.content = YamlContent::Scalar {
+                text: self.by_host_count.to_string(),
+                plain: true,
+            };
         }
         let Some(on) = on else { return };
         for step in steps {

@@ -125,6 +125,12 @@ fn each_host_has_its_own_turn_condition_and_answer() {
 }
 
 #[test]
+fn the_order_can_be_quoted_as_in_json() {
+    let quoted = RUNBOOK.replace("one_at_a_time", "\"one_at_a_time\"");
+    assert!(!lint_source("roll.yaml", quoted.as_bytes()).has_errors());
+}
+
+#[test]
 fn a_failure_stops_at_its_host_and_a_resume_goes_on_there() {
     let mut sim = session(Hosts {
         fails: "s2 back full",
