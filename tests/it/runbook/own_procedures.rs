@@ -338,7 +338,9 @@ fn a_long_command_shows_its_output_its_limit_and_its_lines() {
         );
         said
     };
-    assert!(with_copy("run ./own.yaml --answers answers.yaml").contains("it printed “3”"));
+    assert!(
+        with_copy("run ./own.yaml --answers answers.yaml --verbose").contains("it printed “3”")
+    );
     assert!(
         with_copy("start ./own.yaml --plain --mode recovery")
             .contains("each action is stopped after 50s")
