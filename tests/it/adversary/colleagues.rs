@@ -45,7 +45,7 @@ fn the_start_names_the_scheduler_that_it_would_restart() {
             said.contains("s2: it runs, and has to be RESTARTED"),
             "{said}"
         );
-        assert!(said.contains("s1, s3: it already serves"), "{said}");
+        assert!(said.contains("s1, s3: it has the right flags"), "{said}");
         walk.compare_views_after(|walk| walk.sim.world.stop(1))
             .unwrap();
         assert!(!page(walk).contains("RESTARTED"));

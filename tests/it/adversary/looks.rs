@@ -552,7 +552,7 @@ fn run_check_on_host(
                 _ => "stopped",
             };
             let seen = match state {
-                "serves" => "it already serves, and stays as it is",
+                "serves" => "it has the right flags and log, and keeps running",
                 "needs_stop" => "it runs, and has to be RESTARTED",
                 _ => "it is stopped",
             };

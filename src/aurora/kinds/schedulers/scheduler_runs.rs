@@ -110,7 +110,7 @@ impl Probe for SchedulerRuns {
             Some(log) => match self.prove_serving(context, log).await {
                 Ok(()) => (
                     Found::Serves,
-                    "it already serves, and stays as it is".to_owned(),
+                    "it has the right flags and log, and keeps running".to_owned(),
                 ),
                 Err(why) => (
                     Found::NeedsStop,
