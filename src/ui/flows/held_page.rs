@@ -104,6 +104,11 @@ fn describe_change(before: &State, now: &State) -> Option<String> {
                 .cloned()
         })
         .or_else(|| {
+            let mut drift = now.relevant_drift();
+            let new = drift.find(|one| !before.drift.contains(one))?;
+            Some(format!("{}: {}", new.host, new.message))
+        })
+        .or_else(|| {
             let change = now.picture.first_change(&before.picture)?;
             Some(crate::report::describe_sighting(now, &change))
         })

@@ -1,7 +1,7 @@
 //! Lists what is unknown at this moment. A later check of any step removes an entry.
 
 use super::sentence::title;
-use crate::content::model;
+use crate::{content::model, drawing::compose::grouped};
 use runbook::{
     kind::Kind,
     model::{HostName, LOCAL, Step, Target},
@@ -29,11 +29,20 @@ pub fn list_unknowns(state: &State, driven: bool) -> Vec<String> {
     }
     unknowns.extend(state.unknown_blocks().map(session::BlockRun::describe));
     // Only results that later steps need are checked again.
-    for drift in state.relevant_drift() {
-        unknowns.push(format!(
-            "{} on {}: {}",
-            drift.description, drift.host, drift.message
-        ));
+    for (host, drifts) in grouped(state.relevant_drift().map(|drift| (&drift.host, drift))) {
+        // A host that does not answer is one cause, however many checks it hits.
+        let is_one_cause = drifts.iter().all(|drift| drift.finding == Finding::Unknown);
+        match drifts.as_slice() {
+            [first, _, ..] if is_one_cause => unknowns.push(format!(
+                "{} results on {host}: {}",
+                drifts.len(),
+                first.message
+            )),
+            each => unknowns.extend(
+                each.iter()
+                    .map(|drift| format!("{} on {host}: {}", drift.description, drift.message)),
+            ),
+        }
     }
     unknowns.extend(
         state

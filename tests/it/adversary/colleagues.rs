@@ -100,6 +100,29 @@ fn the_banner_of_an_outdated_page_names_the_host_that_has_changed() {
 }
 
 #[test]
+fn a_dead_standby_is_named_in_the_banner_and_once_among_the_unknowns() {
+    at_page("commit", |walk| {
+        let mut wizard = ScriptedWizard::default();
+        wizard.press(walk, &[KeyCode::Char('o'), KeyCode::Char('v')]);
+        wizard.screen(walk);
+        let standby = (walk.sim.world.leader.unwrap() + 1) % 3;
+        let host = super::looks::HOSTS[standby];
+        super::stories::power_off(&mut walk.sim.world, standby);
+        walk.look();
+        wizard.screen(walk);
+        walk.catch_up().unwrap();
+        let said = crate::screen::flowed(&wizard.screen(walk));
+        assert!(said.contains(&format!("CHANGED {host}: ")), "{said}");
+        let brief = report::brief(&walk.sim.state, walk.sim.now, true);
+        let unknown = brief.lines().find(|line| line.starts_with("unknown"));
+        assert!(
+            unknown.unwrap().contains(&format!("results on {host}: ")),
+            "{brief}"
+        );
+    });
+}
+
+#[test]
 fn a_tick_goes_when_its_scheduler_is_started() {
     at_page("move-aside", |walk| {
         walk.compare_views_after(|walk| walk.sim.world.start(1))
