@@ -28,6 +28,8 @@ pub fn follow(situation: Situation<'_>, ui: &mut UiState) -> bool {
     let was_visible = ui.visible_question.map(|(visible, _)| visible) == pending.question_id(state);
     let is_ready = was_visible
         && ui.outdated_page().is_none()
+        // The command on its way may be a pause.
+        && ui.awaited_reply.is_none()
         && state.seq >= ui.accepted_seq
         && situation.is_writing()
         && !state.is_paused

@@ -63,6 +63,20 @@ fn an_answer_opens_the_phrase_prompt_at_once() {
     );
 }
 
+#[test]
+fn the_phrase_field_does_not_open_while_a_pause_is_on_its_way() {
+    let mut fixture = stop();
+    // The page has just appeared, and the engine has not answered yet.
+    fixture.ui.closed_phrase = None;
+    fixture.ui.send(session::Command::Pause);
+    let screen = fixture.screen();
+    assert!(!screen.contains("type to confirm"), "{screen}");
+    fixture.changed();
+    assert!(fixture.state.is_paused);
+    fixture.char('A');
+    fixture.assert_shows("Type “abort”");
+}
+
 /// While the schedulers are being stopped.
 pub fn working() -> Fixture {
     let mut fixture = stop();

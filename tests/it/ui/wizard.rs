@@ -245,10 +245,9 @@ fn an_abort_in_the_wizard_undoes_all_changes() {
         .map(|name| (name.clone(), home.tables(name)))
         .collect();
     assert!(damaged.iter().any(|(_, tables)| !tables.is_empty()));
-    terminal.follow_until(is_moved);
-    if terminal.text().contains("type to confirm:") {
-        terminal.leave_field();
-    }
+    // On the way there, a page could take the next keys for its phrase.
+    terminal.follow_until(|text| shows_decision(text, "Overwrite the log"));
+    terminal.leave_field();
     // A pause starts nothing new. An abort then continues the session.
     terminal.press("p");
     assert!(
