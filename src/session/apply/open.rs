@@ -162,10 +162,8 @@ impl SessionDefinition {
                 phase_positions.push((phase_index, step_index));
             }
         }
-        let steps = runbook.all_steps().enumerate();
-        let asking = steps.filter_map(|(at, step)| (!step.inputs.is_empty()).then_some(at));
         Self {
-            steps_with_inputs: asking.collect(),
+            rare: crate::state::RareSteps::new(&runbook),
             opened,
             opened_at: at,
             runbook: Arc::new(runbook),

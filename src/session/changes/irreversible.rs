@@ -96,8 +96,9 @@ impl State {
     /// True once this session may have changed the cluster, even if the changes are undone: by an action, or by a
     /// person's work.
     pub fn has_changed_anything(&self) -> bool {
-        self.has_run_a_change()
-            || self.was_changed_by_hand()
+        self.steps_with_models()
+            .any(|(step, model)| step.has_ever_acted() || was_changed_by_hand(step, model))
+            || self.changes_by_watches().next().is_some()
             || self.changing_blocks().next().is_some()
     }
 
@@ -108,12 +109,6 @@ impl State {
                 .attempts
                 .values()
                 .all(|attempt| attempt.kind.is_read_only())
-    }
-
-    /// True once an action of this session may have changed the cluster.
-    pub(crate) fn has_run_a_change(&self) -> bool {
-        self.steps.iter().any(|step| step.has_ever_acted())
-            || self.changes_by_watches().next().is_some()
     }
 
     /// True once a step that stops a service has begun to act.
@@ -220,7 +215,8 @@ impl State {
 
     /// True if a completed step makes the changes by this one permanent.
     fn is_made_permanent(&self, model: &Step) -> bool {
-        self.done_models().any(|done| self.settles(done, &model.id))
+        self.done_at(&self.session.rare.settling)
+            .any(|done| self.settles(done, &model.id))
     }
 
     /// True if nothing is left of a step's changes on a host: a later step has started or stopped the same services, or
@@ -293,15 +289,13 @@ impl State {
             all.any(|(phase, step)| phase.always && step.runs_undo() && !is_added_undo_step(step));
         undoes_anyway && self.position(id) <= self.position(&point.id)
     }
+}
 
-    /// True if a person has started a step without actions that changes something, according to the runbook.
-    fn was_changed_by_hand(&self) -> bool {
-        self.steps_with_models().any(|(step, model)| {
-            is_done_by_person(model)
-                && model.is_for_cluster()
-                && step.telling_rows().any(|row| has_row_changed(model, row))
-        })
-    }
+/// True if a person has started a step without actions that changes something, according to the runbook.
+fn was_changed_by_hand(step: &StepState, model: &Step) -> bool {
+    is_done_by_person(model)
+        && model.is_for_cluster()
+        && step.telling_rows().any(|row| has_row_changed(model, row))
 }
 
 fn is_done_by_person(model: &Step) -> bool {

@@ -46,7 +46,8 @@ impl DecisionDraft<'_> {
         if self.events.is_empty() && !ends_watch_check {
             return;
         }
-        for model in self.before.runbook().all_steps() {
+        let before = self.before;
+        for (_, model) in before.steps_at(&before.session.rare.with_watch) {
             let Some(watch) = model
                 .watch
                 .as_ref()

@@ -452,8 +452,9 @@ impl State {
             .passed_point_of_no_return()
             .and_then(|model| self.position(&model.id))
             .map_or(0, |at| at + 1);
-        let steps = self.steps_with_models().take(current + 1).skip(from);
-        steps
+        let mut positions = self.session.rare.on_one_host.clone();
+        positions.retain(|at| (from..=current).contains(at));
+        self.steps_at(&positions)
             .filter_map(|(step, model)| self.host_mismatch(step, model))
             .collect()
     }

@@ -87,7 +87,7 @@ impl State {
     }
 
     pub(crate) fn is_taken_back(&self, id: &StepId) -> bool {
-        self.done_models()
+        self.done_at(&self.session.rare.settling)
             .any(|model| model.takes_back.contains(id))
     }
 

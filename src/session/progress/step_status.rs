@@ -319,13 +319,15 @@ fn undecidable_conditions(state: &State, model: &Step, context: &RenderContext<'
         )),
         _ => None,
     };
-    let ended = state.done_models().filter_map(|earlier| {
-        let why = context.why_never_known(&earlier.ends.as_ref()?.when)?;
-        Some(format!(
-            "it is unknown whether the session ends with “{}”: {why}",
-            earlier.title
-        ))
-    });
+    let ended = state
+        .done_at(&state.session.rare.with_end)
+        .filter_map(|earlier| {
+            let why = context.why_never_known(&earlier.ends.as_ref()?.when)?;
+            Some(format!(
+                "it is unknown whether the session ends with “{}”: {why}",
+                earlier.title
+            ))
+        });
     needed.into_iter().chain(ended).collect()
 }
 

@@ -1,5 +1,6 @@
 //! The state of a session. It is built only from events: `apply` changes it, everything else reads it.
 
+mod rare_steps;
 mod step;
 
 use std::{
@@ -23,6 +24,7 @@ use runbook::{
     },
 };
 
+pub(crate) use rare_steps::RareSteps;
 pub(crate) use step::REPEATS_MAX;
 pub use step::{CloseReason, RowStatus, StepRow, StepState, StepStatus, StoredProblem};
 
@@ -37,8 +39,7 @@ pub struct SessionDefinition {
     pub(super) step_positions: HashMap<StepId, usize, FixedState>,
     /// The position of each step in the runbook: phase, and step in the phase.
     pub(super) phase_positions: Vec<(usize, usize)>,
-    /// The positions of the steps that ask something.
-    pub(super) steps_with_inputs: Vec<usize>,
+    pub(crate) rare: RareSteps,
     /// The steps that the session has added to the groups that go host by host.
     pub(super) looks: BTreeMap<StepId, crate::hosts::other_hosts::Look>,
 }
@@ -421,9 +422,10 @@ impl State {
     /// As [`Runbook::all_inputs`], without a look at every step.
     pub fn all_inputs(&self) -> impl Iterator<Item = (Option<&Step>, &Input)> {
         let first = self.runbook().inputs.iter().map(|input| (None, input));
-        let steps = self.session.steps_with_inputs.iter();
-        let steps = steps.filter_map(|at| Some(self.phase_and_step_at(*at)?.1));
-        first.chain(steps.flat_map(|step| step.inputs.iter().map(move |input| (Some(step), input))))
+        let steps = self.steps_at(&self.session.rare.with_inputs);
+        first.chain(
+            steps.flat_map(|(_, step)| step.inputs.iter().map(move |input| (Some(step), input))),
+        )
     }
 
     /// Returns the row of a host in a step.
@@ -638,11 +640,9 @@ impl State {
 
     /// Newest first.
     fn passed_points(&self) -> impl Iterator<Item = &Step> {
-        let steps = self.steps_with_models().rev();
-        steps.filter_map(|(step, model)| {
-            let is_passed = model.danger == Danger::PointOfNoReturn
-                && step.has_acted()
-                && !self.is_taken_back(&model.id);
+        let steps = self.steps_at(&self.session.rare.points_of_no_return);
+        steps.rev().filter_map(|(step, model)| {
+            let is_passed = step.has_acted() && !self.is_taken_back(&model.id);
             is_passed.then_some(model)
         })
     }

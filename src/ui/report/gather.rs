@@ -1,6 +1,6 @@
 //! Gathers the report from the records of a journal.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use runbook::output::Output as _;
 use serde_json::Value;
@@ -610,7 +610,13 @@ impl<'a> Gatherer<'a> {
     }
 
     /// How long a step waited before its last start. No two steps wait at the same time.
-    fn own_wait_ms(&self, step: &session::StepState, end: Stamp) -> Option<u64> {
+    /// `closings` has the ends of the earlier steps, by their `utc_ms`.
+    fn own_wait_ms(
+        &self,
+        step: &session::StepState,
+        end: Stamp,
+        closings: &BTreeMap<i64, Stamp>,
+    ) -> Option<u64> {
         let turns = [step.ready_at?]
             .into_iter()
             .chain(self.reopened_at.get(&step.id).copied());
@@ -620,21 +626,16 @@ impl<'a> Gatherer<'a> {
             None if step.is_closed() || self.state.is_current(&step.id) => end,
             None => ready,
         };
-        let earlier = self
-            .state
-            .steps
-            .iter()
-            .take_while(|other| other.id != step.id);
-        let from = earlier
-            .filter_map(|other| other.closed_at)
-            .filter(|at| at.utc_ms <= to.utc_ms)
-            .chain([ready])
-            .max_by_key(|at| at.utc_ms)?;
+        let from = match closings.range(..=to.utc_ms).next_back() {
+            Some((_, closed)) if closed.utc_ms > ready.utc_ms => *closed,
+            _ => ready,
+        };
         Some(self.driven_ms(from, to))
     }
 
     fn add_steps(&mut self) {
         let state = self.state;
+        let mut closings = BTreeMap::new();
         for (step, (_, shown_phase, _)) in state.steps.iter().zip(state.runbook().numbered_steps())
         {
             let Some((phase, model)) = state.phase_and_step(&step.id) else {
@@ -652,12 +653,13 @@ impl<'a> Gatherer<'a> {
                 waited_ms: step
                     .ready_at
                     .map(|ready| self.driven_ms(ready, step.started_at.unwrap_or(end))),
-                own_wait_ms: self.own_wait_ms(step, end),
+                own_wait_ms: self.own_wait_ms(step, end, &closings),
                 is_done: step.is_done(),
                 is_manual: model.is_manual(),
                 is_unattended: step.is_unattended,
                 worked_ms: step.started_at.map(|started| end.since(started)),
             });
+            closings.extend(step.closed_at.map(|at| (at.utc_ms, at)));
             let (how, why) = match &step.status {
                 StepStatus::Closed(CloseReason::Done) => continue,
                 StepStatus::Closed(CloseReason::Skipped { reason }) => ("skipped", reason.as_str()),
