@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use super::{EvidenceStore, Secrets, http_client};
-use crate::{caches::Caches, kinds::block::BlockShells};
+use crate::{caches::Caches, kinds::block::BlockShells, preview::Answers};
 use hosts::{Host, Hosts};
 use runbook::{
     inventory::{FirewallConfig, HostVars, Inventory, ServiceTemplates},
@@ -33,6 +33,8 @@ pub struct Environment {
     pub earlier_sessions: Vec<State>,
     /// When they were stopping services: from and to, in milliseconds since the epoch.
     pub earlier_stops: Vec<(i64, i64)>,
+    /// Only a dry run has them.
+    pub(crate) shared_answers: Option<Arc<Answers>>,
 }
 
 impl Environment {
@@ -60,7 +62,20 @@ impl Environment {
             block_shells: BlockShells::default(),
             earlier_sessions: Vec::new(),
             earlier_stops: Vec::new(),
+            shared_answers: None,
         }
+    }
+
+    /// Lets all predictions share what the hosts have answered. Checks always ask for themselves.
+    #[must_use]
+    pub fn for_dry_run(mut self) -> Self {
+        self.shared_answers = Some(Arc::default());
+        self
+    }
+
+    /// What a new preview knows.
+    pub(crate) fn answers(&self) -> Arc<Answers> {
+        self.shared_answers.clone().unwrap_or_default()
     }
 
     #[must_use]

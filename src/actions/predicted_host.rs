@@ -35,7 +35,7 @@ const REMOVING_PROGRAMS: [&str; 5] = ["rm", "rmdir", "mv", "unlink", "rename"];
 pub struct EarlierActions {
     hosts: Hosts,
     actions: PrecedingActions,
-    pub(crate) answers: Answers,
+    pub(crate) answers: Arc<Answers>,
     /// Paths that an earlier command may change.
     uncertain_paths: Mutex<Vec<UncertainPath>>,
 }
@@ -59,7 +59,11 @@ enum Origin {
 }
 
 impl EarlierActions {
-    pub(crate) fn new(hosts: &Hosts, actions: PrecedingActions, answers: &Answers) -> Arc<Self> {
+    pub(crate) fn new(
+        hosts: &Hosts,
+        actions: PrecedingActions,
+        answers: &Arc<Answers>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             hosts: hosts.clone(),
             actions,
@@ -533,7 +537,9 @@ impl Host for PredictedHost {
     async fn is_mount_point(&self, path: &str) -> Result<bool, HostError> {
         match self.origin(path).await? {
             Origin::At(host_name, path) if host_name == *self.host.name() => {
-                self.host.is_mount_point(&path).await
+                let known = &self.earlier_actions.answers.is_mount_point;
+                let ask = self.host.is_mount_point(&path);
+                known.get_or_ask(&host_name, path.clone(), ask).await
             }
             _ => Ok(false),
         }
@@ -562,7 +568,9 @@ impl Host for PredictedHost {
         while path != "/" && self.host.stat(path).await?.is_none() {
             path = parent_dir(path);
         }
-        self.host.free_bytes(path).await
+        let known = &self.earlier_actions.answers.free_bytes;
+        let ask = self.host.free_bytes(path);
+        known.get_or_ask(self.name(), path.to_owned(), ask).await
     }
 
     async fn processes(&self) -> Result<Vec<ProcessInfo>, HostError> {

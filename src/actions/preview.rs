@@ -1,8 +1,10 @@
 //! Predicts a series of actions. Most of them ask a host the same questions, such as whether a service runs, and nothing
-//! changes in between. So one preview asks each question once, and the next one asks again.
+//! changes in between. So one preview asks each question once, and the next one asks again. The previews of a dry run
+//! count as one.
 
 use std::{
     collections::HashMap,
+    hash::Hash,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -21,12 +23,12 @@ pub type PrecedingActions = Arc<Vec<(HostName, Kind)>>;
 
 pub struct Preview<'a> {
     env: &'a Environment,
-    answers: Answers,
+    answers: Arc<Answers>,
 }
 
 impl<'a> Preview<'a> {
     pub fn new(env: &'a Environment) -> Self {
-        let answers = Answers::default();
+        let answers = env.answers();
         Self { env, answers }
     }
 
@@ -67,12 +69,47 @@ impl<'a> Preview<'a> {
     }
 }
 
-/// A program on a host, without its time limit.
-type Question = (HostName, Run);
+/// What the hosts have told a preview.
+#[derive(Debug, Default)]
+pub(crate) struct Answers {
+    /// Without their time limits.
+    programs: Known<Run, RunResult>,
+    pub is_mount_point: Known<String, bool>,
+    pub free_bytes: Known<String, u64>,
+}
 
-/// The results of the programs that a preview has run. Cheap to clone.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Answers(Arc<Mutex<HashMap<Question, Arc<OnceCell<RunResult>>>>>);
+impl Answers {
+    pub fn forget(&self) {
+        lock(&self.programs.0).clear();
+        lock(&self.is_mount_point.0).clear();
+        lock(&self.free_bytes.0).clear();
+    }
+}
+
+type Answer<A> = Arc<OnceCell<A>>;
+
+/// The answers to one kind of question.
+#[derive(Debug)]
+pub(crate) struct Known<Q, A>(Mutex<HashMap<(HostName, Q), Answer<A>>>);
+
+impl<Q, A> Default for Known<Q, A> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<Q: Eq + Hash, A: Clone> Known<Q, A> {
+    /// An error is no answer, so the next caller asks again.
+    pub async fn get_or_ask<E>(
+        &self,
+        host: &HostName,
+        question: Q,
+        ask: impl Future<Output = Result<A, E>>,
+    ) -> Result<A, E> {
+        let answer = Arc::clone(lock(&self.0).entry((host.clone(), question)).or_default());
+        answer.get_or_try_init(|| ask).await.cloned()
+    }
+}
 
 impl Context<'_> {
     /// Runs a program that only reads, and whose output nobody sees. A preview runs it only once.
@@ -84,15 +121,15 @@ impl Context<'_> {
             timeout: Duration::ZERO,
             ..run.clone()
         };
-        let question = (self.host_name.clone(), timeless);
-        let answer = Arc::clone(lock(&before.answers.0).entry(question).or_default());
         // Only a program that has ended by itself has answered.
-        let asked = answer.get_or_try_init(async || match self.exec(run, &DiscardOutput).await {
-            Ok(ran) if matches!(ran.end, ProgramEnd::Exited(_)) => Ok(ran),
-            other => Err(other),
-        });
-        asked
-            .await
-            .map_or_else(|other| other, |ran| Ok(ran.clone()))
+        let ask = async {
+            match self.exec(run, &DiscardOutput).await {
+                Ok(ran) if matches!(ran.end, ProgramEnd::Exited(_)) => Ok(ran),
+                other => Err(other),
+            }
+        };
+        let programs = &before.answers.programs;
+        let asked = programs.get_or_ask(self.host_name, timeless, ask).await;
+        asked.or_else(|other| other)
     }
 }

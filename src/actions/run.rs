@@ -290,6 +290,10 @@ pub async fn check(env: &Environment, request: &CheckRequest) -> Report {
         Ok(host) => host,
         Err(why) => return Report::unknown(why),
     };
+    // A check is repeated because the host may have changed.
+    if request.delay_ms > 0 && request.kind.predicts_steps() {
+        env.answers().forget();
+    }
     let timeout = Duration::from_millis(request.timeout_ms);
     let mut context = Context::new(env, &request.host, host, &request.earlier_outputs, timeout);
     // Only the checks of steps save evidence; the others just ask whether something is true.

@@ -42,7 +42,7 @@ impl Probe for Possible {
             .filter(|(_, action)| !action.unasked);
         let answers = context
             .earlier_actions
-            .map_or_default(|before| before.answers.clone());
+            .map_or_else(|| context.env.answers(), |before| before.answers.clone());
         let futures = predicted.map(|(index, action)| {
             predict(context, action, self.actions.iter().take(index), &answers)
         });
@@ -180,7 +180,7 @@ async fn predict<'a>(
     context: &Context<'_>,
     action: &LaterAction,
     earlier: impl Iterator<Item = &'a LaterAction>,
-    answers: &Answers,
+    answers: &Arc<Answers>,
 ) -> Option<ActionPrediction> {
     if let PlannedAction::Never(why) = &action.known {
         return Some(ActionPrediction::new(Finding::Fails, why));

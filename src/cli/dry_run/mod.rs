@@ -73,7 +73,8 @@ pub fn dry_run(
     let hosts = connect::to_hosts(&setup.inventory)?;
     let earlier = earlier_sessions(&locate::sessions()?, None, &setup.inventory);
     let env = Environment::with_hosts(Arc::new(setup.inventory), secrets, hosts.clone())
-        .with_earlier_sessions(earlier);
+        .with_earlier_sessions(earlier)
+        .for_dry_run();
     // The steps save files for each other, such as a copy of a log.
     let scratch = tempfile::Builder::new()
         .prefix("firstlight-dry-run-")

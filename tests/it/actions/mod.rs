@@ -498,6 +498,39 @@ async fn a_preview_asks_each_question_once_and_the_next_one_asks_again() {
 }
 
 #[tokio::test]
+async fn the_previews_of_a_dry_run_share_their_answers_until_a_prediction_is_repeated() {
+    let bench = Bench::new();
+    let env = bench.world.clone().for_dry_run();
+    let (host, start) = (LOCAL.into(), Service::Start("daemon".into()).into());
+    let says_stopped = async || {
+        let preview = Preview::new(&env);
+        let foreseen = preview.predict(&host, &start, &Arc::default()).await;
+        foreseen.summary.contains("does not run")
+    };
+    let check_after = async |delay_ms, kind| {
+        let request = CheckRequest {
+            purpose: CheckPurpose::Happened {
+                attempt: AttemptId(0),
+            },
+            host: host.clone(),
+            kind,
+            earlier_outputs: EarlierOutputs::new(),
+            delay_ms,
+            timeout_ms: TIMEOUT_MS,
+        };
+        check(&env, &request).await.finding
+    };
+    assert!(says_stopped().await);
+    fs::write(bench.path("pid"), std::process::id().to_string()).unwrap();
+    let running = Service::Running("daemon".into()).into();
+    assert_eq!(check_after(0, running).await, Finding::Holds);
+    assert!(says_stopped().await);
+    check_after(1, Kind::programs_exist(Vec::new())).await;
+    assert!(!says_stopped().await);
+    fs::remove_file(bench.path("pid")).unwrap();
+}
+
+#[tokio::test]
 async fn service_and_process_checks_follow_start_and_stop() {
     let bench = Bench::new();
     let daemon = || Text::from("daemon");

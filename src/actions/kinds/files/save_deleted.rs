@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{prelude::*, program::sh};
-use hosts::{DiscardOutput, OutputSink, ProgramEnd, Run, RunResult};
+use hosts::{ProgramEnd, Run, RunResult};
 
 const FUNCTIONS: &str = include_str!("save_deleted.sh");
 /// The id and the state of a file that cannot be read.
@@ -22,7 +22,8 @@ struct DeletedFile {
 
 pub async fn save(context: &Context<'_>, path: &str, to: &str) -> ActionResult {
     let call = r#"save "$1" "$2" "$(list "$1")""#;
-    let ran = run_script(context, call, &[path, to], &context.sink).await?;
+    let run = program(context, call, &[path, to]);
+    let ran = context.exec(&run, &context.sink).await?;
     if let Some(why) = failure(&ran) {
         return failed(format!("deleted files of {path} could not be saved: {why}"));
     }
@@ -109,7 +110,9 @@ fn describe_denied(count: usize) -> String {
 }
 
 pub async fn held_files(context: &Context<'_>, path: &str) -> Result<HeldFiles, ActionError> {
-    let ran = run_script(context, r#"list "$1""#, &[path], &DiscardOutput).await?;
+    let ran = context
+        .ask(&program(context, r#"list "$1""#, &[path]))
+        .await?;
     if let Some(why) = failure(&ran) {
         return failed(format!(
             "deleted files of {path} could not be listed: {why}"
@@ -147,17 +150,12 @@ fn nothing_to_save(path: &str) -> String {
     format!("no running process has deleted files of {path} open: nothing to save")
 }
 
-async fn run_script(
-    context: &Context<'_>,
-    call: &str,
-    args: &[&str],
-    output: &dyn OutputSink,
-) -> Result<RunResult, ActionError> {
+fn program(context: &Context<'_>, call: &str, args: &[&str]) -> Run {
     let script = format!("{FUNCTIONS}{call}");
     let argv = sh(&script, &[&["firstlight"], args].concat());
     let mut run = Run::new(argv, context.time_left());
     run.stdout_limit = 256 * 1024;
-    Ok(context.exec(&run, output).await?)
+    run
 }
 
 /// Returns the script's complaint if it has failed.

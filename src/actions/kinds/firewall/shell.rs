@@ -8,7 +8,7 @@ use crate::{
     prelude::*,
     program::{message_lines, sh},
 };
-use hosts::{DetachedId, DiscardOutput, HostError, OutputSink, Run, RunResult};
+use hosts::{HostError, Run, RunResult};
 
 /// A condition was not met; nothing was done.
 pub const REFUSED: i32 = 65;
@@ -49,27 +49,22 @@ impl FirewallScript {
 
     /// Runs a script that only reads.
     pub async fn run_read_only(&self, context: &Context<'_>) -> Result<RunResult, HostError> {
-        self.exec(context, &DiscardOutput, None).await
+        context.ask(&self.program(context)).await
     }
 
     /// Runs a script that changes something. The host completes it even if the connection is lost.
     pub async fn run_change(&self, context: &Context<'_>) -> Result<RunResult, HostError> {
-        self.exec(context, &context.sink, context.next_detached_id())
-            .await
+        let mut run = self.program(context);
+        run.detached = context.next_detached_id();
+        context.exec(&run, &context.sink).await
     }
 
-    async fn exec(
-        &self,
-        context: &Context<'_>,
-        output: &dyn OutputSink,
-        detached: Option<DetachedId>,
-    ) -> Result<RunResult, HostError> {
+    fn program(&self, context: &Context<'_>) -> Run {
         let mut run = Run::new(self.argv.clone(), context.time_left());
         run.env.clone_from(&self.env);
         run.stdin = self.stdin.clone().map(String::into_bytes);
         run.stdout_limit = KEEP_BYTES;
-        run.detached = detached;
-        context.exec(&run, output).await
+        run
     }
 }
 
