@@ -93,8 +93,9 @@ impl Command {
             let runs = programs
                 .iter()
                 .any(|program| file_name(program) == file_name(word));
-            INSTALLERS.contains(&file_name(word))
-                || !runs && (word.contains("/bin") || file_name(word) == name && !wraps)
+            let fills_bin = word.trim_end_matches('/').ends_with("/bin");
+            let writes_it = file_name(word) == name && (!wraps || word.contains("/bin"));
+            INSTALLERS.contains(&file_name(word)) || !runs && (fills_bin || writes_it)
         })
     }
 
@@ -215,6 +216,9 @@ mod tests {
                 &["tar", "xf", "/tmp/tools.tar", "-C", "/usr/local/bin"],
                 true,
             ),
+            (&["sudo", "/opt/search/bin/drain"], false),
+            (&["touch", "/data/binlog"], false),
+            (&["sudo", "cp", "/tmp/new", "/usr/bin/index-tool"], true),
             (&["apt-get", "install", "-y", "search-tools"], true),
             (&["cp", "/tmp/index-tool", "/opt/"], true),
         ] {
