@@ -35,6 +35,13 @@ impl Subject {
 }
 
 pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
+    write_tab(scene, doc, tab, subject);
+    if doc.is_empty() {
+        doc.text(TextRole::Dim, "This step has nothing to show here.");
+    }
+}
+
+pub(super) fn write_tab(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
     let state = scene.state();
     let Some((step, model)) = model::step(state, &subject.step) else {
         return;
@@ -85,9 +92,6 @@ pub fn write(scene: Scene<'_>, doc: &mut Doc, tab: Tab, subject: &Subject) {
             }
         }
         Tab::Output => doc.text(TextRole::Dim, "No action has written any output yet."),
-    }
-    if doc.is_empty() {
-        doc.text(TextRole::Dim, "This step has nothing to show here.");
     }
 }
 

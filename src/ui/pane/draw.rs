@@ -2,7 +2,7 @@
 
 use ratatui::layout::Rect;
 
-use super::{Subject, Tab, write};
+use super::{Subject, Tab, contents::write_tab, write};
 use crate::{
     drawing::{
         canvas::{Canvas, last_columns, right_of},
@@ -47,11 +47,20 @@ pub fn draw_docked(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
     if area.is_empty() {
         return;
     }
-    let tab = canvas.layout.tab;
     canvas.layout.has_pane = true;
     let inner = canvas.draw_panel(area, "");
+    let mut doc = Doc::new(scene.theme, inner.width);
+    let shows_output = canvas.layout.tab == Tab::Output && !scene.situation.output.is_empty();
+    if !shows_output && let Some(subject) = Subject::of(scene.situation, scene.ui) {
+        write_tab(scene, &mut doc, canvas.layout.tab, &subject);
+        if doc.is_empty() {
+            // Hiding the pane would make the page jump from step to step.
+            canvas.layout.tab = scene.ui.tab.unwrap_or(Tab::Why);
+            write(scene, &mut doc, canvas.layout.tab, &subject);
+        }
+    }
     draw_tabs(
-        tab,
+        canvas.layout.tab,
         if canvas.layout.pane_takes_tab {
             "Tab: next"
         } else {
@@ -60,18 +69,14 @@ pub fn draw_docked(scene: Scene<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         area,
         canvas,
     );
-    draw_contents(scene, tab, inner, canvas);
+    if shows_output {
+        output::draw_newest(scene, inner, canvas);
+    } else {
+        draw_contents(scene, doc, inner, canvas);
+    }
 }
 
-fn draw_contents(scene: Scene<'_>, tab: Tab, area: Rect, canvas: &mut Canvas<'_>) {
-    if tab == Tab::Output && !scene.situation.output.is_empty() {
-        return output::draw_newest(scene, area, canvas);
-    }
-    let Some(subject) = Subject::of(scene.situation, scene.ui) else {
-        return;
-    };
-    let mut doc = Doc::new(scene.theme, area.width);
-    write(scene, &mut doc, tab, &subject);
+fn draw_contents(scene: Scene<'_>, mut doc: Doc, area: Rect, canvas: &mut Canvas<'_>) {
     doc.trim_end();
     doc.draw(area, canvas.buf, 0);
     if let more @ 1.. = doc.len().saturating_sub(area.height.into()) {

@@ -36,10 +36,20 @@ fn the_pane_changes_its_tab_below_a_phrase_that_is_being_typed() {
     fixture.enter();
     fixture.type_text("stop");
     fixture.key(KeyCode::Tab);
-    fixture.assert_shows("[Affected]");
+    fixture.assert_shows("[Checks]");
     fixture.click("Commands");
     fixture.assert_shows("[Commands]");
     fixture.assert_shows("> stop");
+}
+
+#[test]
+fn the_pane_shows_an_empty_tab_only_to_someone_who_has_chosen_it() {
+    let mut fixture = choice();
+    fixture.size = (120, 40);
+    fixture.enter();
+    fixture.assert_shows("[Why]");
+    fixture.key(KeyCode::Tab);
+    fixture.assert_shows("This step has nothing to show here.");
 }
 
 #[test]
