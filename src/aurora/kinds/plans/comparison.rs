@@ -1,7 +1,7 @@
 //! Compares Aurora's plans, and checks whether a chosen one still stands.
 
 use super::Offer;
-use crate::outputs::{BaseFile, Chosen, PlansOutputs, ShownPlan, SurvivorUse, Way};
+use crate::outputs::{BackupEntry, BaseFile, Chosen, PlansOutputs, ShownPlan, SurvivorUse, Way};
 use session::plans::{Plan, Soundness, recommend};
 
 /// How a rebuilt log relates to the newest backup, and to the replay.
@@ -162,20 +162,32 @@ impl Comparison {
     }
 
     /// Says if the chosen plan would now begin with other contents. A newer backup that leads to the same state does not count.
-    pub fn other_base(&self, chosen: &Chosen, now: &BaseFile) -> Option<String> {
+    pub fn other_base(
+        &self,
+        chosen: &Chosen,
+        now: &BaseFile,
+        listed: &[BackupEntry],
+    ) -> Option<String> {
         let (before, offer) = (chosen.base_file.as_ref()?, self.revisit(chosen).0?);
         let is_same_state = now.timestamp_ms > before.timestamp_ms
             && (offer.way == Way::Moment || offer.loses_nothing());
         let uses_base = !matches!(offer.way, Way::Log | Way::OtherBackup);
         (uses_base && now.sha256 != before.sha256 && !is_same_state).then(|| {
             if before.what == now.what {
-                format!("The file of your plan has changed: {}.", now.what)
-            } else {
-                format!(
-                    "Your plan began with {}. It would now begin with another file: {}.",
-                    before.what, now.what
-                )
+                return format!("The file of your plan has changed: {}.", now.what);
             }
+            let entry = listed
+                .iter()
+                .find(|entry| BaseFile::of(entry).what == before.what);
+            let fate = match entry {
+                Some(entry) if entry.fit => "",
+                Some(_) => ", which is DAMAGED or cannot be read",
+                None => ", which is no longer listed",
+            };
+            format!(
+                "Your plan began with {}{fate}. It would now begin with another file: {}.",
+                before.what, now.what
+            )
         })
     }
 
@@ -271,8 +283,26 @@ mod tests {
             ..plans.outputs(None)
         };
         let chosen = outputs.choose("restore").unwrap();
-        assert!(plans.other_base(&chosen, &file("b on s2", "aa")).is_none());
-        assert!(plans.other_base(&chosen, &file("b on s1", "bb")).is_some());
+        let said = |now, listed| plans.other_base(&chosen, &now, listed);
+        assert_eq!(said(file("b on s2", "aa"), &[]), None);
+        assert!(
+            said(file("b on s1", "bb"), &[])
+                .unwrap()
+                .contains("has changed")
+        );
+        assert!(
+            said(file("a on s1", "bb"), &[])
+                .unwrap()
+                .contains("no longer listed")
+        );
+        let damaged = [BackupEntry {
+            host: "s1".into(),
+            name: "b".to_owned(),
+            fit: false,
+            ..BackupEntry::default()
+        }];
+        let text = said(file("a on s1", "bb"), &damaged).unwrap();
+        assert!(text.contains("b on s1, which is DAMAGED"), "{text}");
     }
 
     #[test]

@@ -209,10 +209,11 @@ impl Probe for RecoveryPlans {
             .map(|log| log.host.clone())
             .filter(|host| built.replay.is_some() && context.is_excluded(&host.as_str().into()));
         let base_file = built.plain.first().map(|(entry, _)| BaseFile::of(entry));
+        let listed = listed_backups(context, &self.backups);
         let mut outputs = PlansOutputs {
             other_base: chosen
                 .as_ref()
-                .and_then(|chosen| comparison.other_base(chosen, base_file.as_ref()?)),
+                .and_then(|chosen| comparison.other_base(chosen, base_file.as_ref()?, &listed)),
             base_file,
             page: page.clone(),
             timeline: built.timeline(),
