@@ -74,7 +74,10 @@ fn the_phrase_field_does_not_open_while_a_pause_is_on_its_way() {
     fixture.changed();
     assert!(fixture.state.is_paused);
     fixture.char('A');
-    fixture.assert_shows("Type “abort”");
+    assert!(matches!(
+        fixture.ui.dialog_kind(),
+        Some(crate::dialog::DialogKind::Abandon(_))
+    ));
 }
 
 /// While the schedulers are being stopped.
