@@ -583,7 +583,10 @@ fn write_exceptions(report: &SessionReport, page: &mut ReportPage) {
         .filter(|step| step.how == "not reached")
         .count();
     if unreached > 0 {
-        lines.push(strong("not reached").plain(format!(": {unreached} steps")));
+        lines.push(strong("not reached").plain(format!(
+            ": {}",
+            text::words::count(unreached as u64, "step")
+        )));
     }
     if lines.is_empty() {
         page.text(plain(if report.by_hand.is_empty() {
