@@ -323,6 +323,7 @@ defaults:
     connect: "{{ cluster.zookeeper }}"
     path: "{{ cluster.serverset_path }}"
   local_backups: { master: "{{ cluster.master_url }}" }
+  log_begin: { quorum: "{{ cluster.quorum }}", registered: registered }
   log_fits: { frameworks: frameworks }
   log_group: { connect: "{{ cluster.zookeeper }}", path: "{{ cluster.log_group_path }}" }
   log_lines: { file: "{{ host.log_file }}" }

@@ -83,7 +83,9 @@ steps:
   expect: >-
     The number of lines of each kind, and how often the leader changed. In a healthy cluster one leader stays, and
     the replicas vote.
-  by_hand: grep -c -e 'Elected as leading' -e 'recover request' -e 'recover response' {{ host.log_file }}
+  by_hand: |-
+    grep -c -e 'recover request' -e 'recover response' {{ host.log_file }}
+    grep -e 'Elected as leading' -e 'committing suicide' {{ host.log_file }}
   on: schedulers
   danger: reads
   may_skip: true
@@ -93,21 +95,6 @@ steps:
     - log_lines: {}
       when: { all: [has_run_before, has_log_file] }
       register: logs
-
-- id: elections
-  title: List who led when
-  why: >-
-    Leaders that come and go can mean a lost quorum or a corrupt log. They can also mean that the Mesos master
-    does not register the scheduler. In that case the log is not the cause.
-  expect: Each leader with its host, how long it led, and why it stopped. In a healthy cluster the last one still leads.
-  by_hand: |-
-    # LOG…: the log file of every scheduler. Sort the lines by time.
-    grep -h -e 'Elected as leading' -e 'committing suicide' LOG…
-  danger: reads
-  may_skip: true
-  do:
-    - elections: { logs: logs, watched: watched }
-      register: elections
 
 - id: log-path
   title: Check the path of an empty log
@@ -141,19 +128,23 @@ steps:
       register: replicas
 
 - id: frameworks
-  title: Compare the framework ids
+  title: Look for other frameworks and replicas
   why: >-
     A scheduler that starts with an empty log registers as a new framework. It then looks healthy, but the old tasks run
-    without a scheduler.
-  expect: One id in the logs and the backups, and no other framework of this cluster with tasks at the master.
+    without a scheduler. A replica outside the inventory could bring its old state back later.
+  expect: >-
+    One id in the logs and the backups, and no other framework of this cluster with tasks at the master. ZooKeeper lists
+    only the inventory's hosts.
   by_hand: |-
     firstlight backup inspect BACKUP   # its framework id
     curl -sL MASTER/frameworks         # also inactive ones; MASTER is one of {{ cluster.master_url }}
+    zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
   danger: reads
   timeout: 40s
   warning: "{{ outputs.frameworks.warning }}"
   watch: { frameworks: { replicas: replicas, earlier: frameworks, none_new: true }, then: warn, until: commit }
   do:
+    - { log_group: {}, when: has_zookeeper, may_fail: true, register: registered }
     - frameworks: { replicas: replicas, backups: early }
       register: frameworks
     # The first count may be that of another cluster.
@@ -161,31 +152,13 @@ steps:
       when: { say: the master has several frameworks of Aurora, text: "{{ outputs.frameworks.several }}", is: ["yes"] }
       register: before
 
-- id: quorum
-  title: Count the voting replicas
-  why: >-
-    A write needs {{ cluster.quorum }} voting replicas. With fewer, the schedulers ask each other forever. A
-    quorum of blank replicas is worse, because it overrules the one that still has the data.
-  expect: >-
-    How many replicas vote, how many could not be checked, and what happens if all schedulers start. If ZooKeeper
-    lists more replicas than it should, an unknown scheduler votes.
-  by_hand: |-
-    # Count the replicas that are VOTING. One that you could not check is unknown, not missing.
-    zkCli.sh -server {{ cluster.zookeeper }} ls {{ cluster.log_group_path }}
-  danger: reads
-  do:
-    - quorum:
-        replicas: replicas
-        quorum: "{{ cluster.quorum }}"
-        connect: "{{ cluster.zookeeper }}"
-        log_group: "{{ cluster.log_group_path }}"
-      register: quorum
-
 - id: judge
   title: Diagnose the log
   why: >-
-    Firstlight judges the log by the evidence, and changes nothing.
-  expect: A verdict with its reasons. It warns you if reinitializing the log would destroy the only good copy.
+    A write needs {{ cluster.quorum }} voting replicas. With fewer, the schedulers ask each other forever. A quorum of blank
+    replicas is worse, because it overrules the one that still has the data. Leaders also come and go if the Mesos
+    master does not register them, and then the log is not the cause.
+  expect: A verdict with its reasons, and who led when. It warns you if reinitializing the log would destroy the only good copy.
   by_hand: >-
     Answer the three questions. After one “yes” or “unsure”, the log has to be reinitialized, unless a replica has
     the only good copy.
@@ -296,6 +269,7 @@ steps:
         readable: access
         starts: could_start
         paths: paths
+        replicas: replicas
         management: tools
         backups: early
         service: scheduler
@@ -317,18 +291,8 @@ steps:
     - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
       register: newest
 
-- id: memory
-  title: Check this machine's memory
-  why: Firstlight compares the plans in memory, before the stop and after it.
-  expect: More is free than it needs.
-  by_hand: free -m; ulimit -v -d
-  danger: reads
-  warning: "{{ outputs.memory.warning }}"
-  do:
-    - { recovery_memory: { backups: early, replicas: replicas }, register: memory }
-
 - include: rare/memory-is-short.yaml
-  when: { say: the memory may not be enough, text: "{{ outputs.memory.warning }}", known: true }
+  when: { say: the memory may not be enough, text: "{{ outputs.routes.little_memory }}", known: true }
 
 - id: early-replay
   title: Compare the ways to recover

@@ -23,7 +23,7 @@ steps:
   danger: reads
   timeout: 30min
   do:
-    - log_begin: { replicas: stopped, quorum: quorum, logs: logs }
+    - log_begin: { replicas: stopped, logs: logs }
       register: beyond
     - rebuilt_log:
         replicas: stopped

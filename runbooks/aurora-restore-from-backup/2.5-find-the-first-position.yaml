@@ -17,7 +17,7 @@
     grep -h -e 'attempting to write' -e 'received write request' LOG…
   danger: reads
   do:
-    - log_begin: { replicas: stopped, aside: aside, quorum: quorum, logs: logs, route: "{{ inputs.route }}" }
+    - log_begin: { replicas: stopped, aside: aside, logs: logs, route: "{{ inputs.route }}" }
       register: begin
 
 - id: old-end-unknown

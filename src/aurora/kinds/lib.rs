@@ -69,9 +69,7 @@ actions::kinds! {
     "kill_limit" = KillLimit in tasks::kill_limit: "Compare the predicted kills with the limit of an answers file.",
     "frameworks" = Frameworks in tasks::frameworks: "Compare the framework ids, and find orphaned tasks.",
     "verdict" = Verdict in log::verdict: "Judge the replicated log from the results of earlier steps.",
-    "elections" = Elections in leaders::elections: "Show who led when, from the logs of all hosts.",
     "leadership" = Leadership in leaders::leadership: "Watch the leader in ZooKeeper for some time.",
-    "quorum" = Quorum in log::quorum: "Count the voting replicas.",
     "unlisted_schedulers" = UnlistedSchedulers in schedulers::unlisted_schedulers: "Look for schedulers that the inventory lacks.",
     "log_group" = LogGroup in log::log_group: "Count the replicas of the log registered in ZooKeeper.",
     "log_begin" = LogBegin in log::log_begin: "Find the first position of a new log, so that no old replica can replace it.",
@@ -82,7 +80,6 @@ actions::kinds! {
     "logs_unchanged" = LogsUnchanged in direct: "Notice that a stopped log has changed.",
     "new_log" = NewLog in direct: "Put a log that was built next to the old one, and then in its place.",
     "first_start" = FirstStart in direct: "Find out whether a scheduler registers with a new log.",
-    "recovery_memory" = RecoveryMemory in backup_files::memory: "Compare the memory that a recovery needs with what this machine has.",
     "log_fits" = LogFits in log::log_fits: "Check whether a scheduler can be started with this replica.",
     "other_restore" = OtherRestore in log::other_restore: "Find a restore that someone else has committed.",
     "initialize_log" = InitializeLog in log::initialize_log: "Create a new log for one replica.",
@@ -112,6 +109,9 @@ runbook::kind::register! { retired("started_by", Part::Key { of: "can_start" }, 
 runbook::kind::register! { retired("unattended", Part::Key { of: "recovery_plans" }, "delete it") }
 runbook::kind::register! { retired("replayed_backup", Part::Check, "use `recovery_plans`, with `save: true`") }
 runbook::kind::register! { retired("writable", Part::Key { of: "restore_routes" }, "delete it; `can_start` checks the directories") }
+runbook::kind::register! { retired("elections", Part::Check, "use `verdict`, with `logs`") }
+runbook::kind::register! { retired("quorum", Part::Check, "use `verdict`, and give `log_begin` the quorum size and the register of a `log_group`") }
+runbook::kind::register! { retired("recovery_memory", Part::Check, "use `restore_routes`, with `replicas`") }
 runbook::kind::register! { retired("since", Part::Key { of: "master" }, "use `lost_tasks`") }
 runbook::kind::register! { retired("tasks", Part::Key { of: "ready" }, "use `staged`") }
 runbook::kind::register! { retired("log", Part::Key { of: "initialize_log" }, "use `new_log`") }

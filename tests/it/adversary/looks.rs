@@ -144,16 +144,10 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
                 "who is registered",
             )
         }
-        Typed::Elections(_) => {
-            holds(json!({ "leadership": "stable", "recent": 0, "leader": "s1", "story": [] }))
-        }
         Typed::Leadership(_) => {
             holds(json!({ "watched": "stable", "elections": 0, "leader": "s1", "story": [] }))
         }
-        Typed::Quorum(_) => {
-            holds(json!({ "voting": 0, "unknown": 0, "replicas": 3, "quorum": 2, "rows": [] }))
-        }
-Typed::LogBegin(begin) => log_begin(begin, known),
+        Typed::LogBegin(begin) => log_begin(begin, known),
         Typed::Impact(impact) => {
             let kills = cluster.tasks.saturating_sub(TASKS_IN_BACKUP);
             let enough = |most: &str| most.parse().ok().is_none_or(|most: u32| kills <= most);
@@ -186,7 +180,7 @@ Typed::LogBegin(begin) => log_begin(begin, known),
             .find(|at| !(cluster.machines[*at].on && cluster.machines[*at].answers))
             .map_or_else(|| Report::passes("they answer"), |at| silence(HOSTS[at])),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
-        Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::LogsUnchanged(_) | Typed::FirstStart(_) | Typed::RecoveryMemory(_) => super::direct::check(cluster, kind, at, known),
+        Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::LogsUnchanged(_) | Typed::FirstStart(_) => super::direct::check(cluster, kind, at, known),
 Typed::Files(Files::Exists { .. }) if at.is_none() => {
             Report::passes("the rebuilt log is here")
         }

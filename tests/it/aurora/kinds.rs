@@ -914,15 +914,19 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
     };
     let (two, all) = (["s1", "s2"], ["s1", "s2", "s3"]);
     let wrote = json!({ "samples": { "coordinator-write": ["x] Coordinator attempting to write APPEND action at position 4711"] } });
-    let registered =
-        |address: &str| json!({ "group": "part", "registered": ["127.0.0.1:8083", address] });
+    let registered = |address: &str| {
+        (
+            json!({ "count": 2, "registered": ["127.0.0.1:8083", address] }),
+            "2",
+        )
+    };
     let reached = json!({ "samples": {
         "coordinator-write": ["x] Coordinator attempting to write APPEND action at position 4711"],
         "write-request": ["x] Replica received write request for position 6000 from __req_res__(9)@127.0.0.3:8083"],
     } });
-    // Hosts whose old log was moved aside, the scheduler logs, the registered replicas; the
+    // Hosts whose old log was moved aside, the scheduler logs, the registered replicas and the quorum; the
     // expected first position, and whether it is certain.
-    for (aside, logs, quorum, at, sure) in [
+    for (aside, logs, (group, quorum), at, sure) in [
         (
             &all[..],
             json!({}),
@@ -954,17 +958,11 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
         (
             &all[..],
             wrote.clone(),
-            json!({ "group": "unknown", "registered": null }),
+            (json!({ "problem": "no answer", "no_result": "yes" }), "2"),
             "1004712",
             "yes",
         ),
-        (
-            &all[..],
-            wrote.clone(),
-            json!({ "group": "not_asked", "registered": null }),
-            "none",
-            "yes",
-        ),
+        (&all[..], wrote.clone(), (Value::Null, "2"), "none", "yes"),
         // The hosts that are not excluded have seen every write, so the gap that the old replica
         // fills on its return stays small.
         (
@@ -993,21 +991,21 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
         (
             &all[..],
             wrote.clone(),
-            json!({ "registered": ["127.0.0.1:8083"], "quorum": 3 }),
+            (registered("127.0.0.2:8083").0, "3"),
             "1004712",
             "yes",
         ),
         (
             &all[..],
             json!({}),
-            json!({ "registered": ["127.0.0.1:8083"], "quorum": 3 }),
+            (registered("127.0.0.2:8083").0, "3"),
             "1000001",
             "no",
         ),
         (
             &all[..],
             json!({}),
-            json!({ "registered": ["127.0.0.1:8083"], "quorum": 2 }),
+            registered("127.0.0.2:8083"),
             "none",
             "yes",
         ),
@@ -1032,19 +1030,17 @@ async fn new_log_begins_after_every_old_log_that_may_remain() {
                     &completed::<aurora_kinds::outputs::LogLinesOutputs>(&logs),
                 ),
             ),
-            (
-                Register::from("quorum"),
-                found(
-                    &[LOCAL],
-                    &completed::<aurora_kinds::outputs::QuorumOutputs>(&quorum),
-                ),
-            ),
         ]);
         known.excluded_hosts.extend(
             out.iter()
                 .map(|host| ((*host).into(), "its disk died".to_owned())),
         );
-        let asked = json!({ "log_begin": { "replicas": "stopped", "aside": "aside", "logs": "logs", "quorum": "quorum" } });
+        if !group.is_null() {
+            known
+                .registers
+                .insert(Register::from("group"), found(&[LOCAL], &group));
+        }
+        let asked = json!({ "log_begin": { "replicas": "stopped", "aside": "aside", "logs": "logs", "quorum": quorum, "registered": "group" } });
         let seen = run_check(&world, asked, &known).await;
         assert_eq!(
             (&seen.outputs["at"], &seen.outputs["sure"]),
@@ -1461,15 +1457,6 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
     let world = single_host_world();
     let client = ensemble.writer().await;
     let group = |most: &str| json!({ "log_group": { "connect": connect, "path": "/counted/replicated-log", "at_most": most } });
-    let known = EarlierOutputs::from([(
-        Register::from("replicas"),
-        [(
-            HostName::from("s1"),
-            aurora_kinds::outputs::ReplicaOutputs::default().into(),
-        )]
-        .into(),
-    )]);
-    let quorum = |connect: &str| json!({ "quorum": { "replicas": "replicas", "quorum": "2", "connect": connect, "log_group": "/counted/replicated-log" } });
     let lasting =
         zookeeper_client::CreateMode::Persistent.with_acls(zookeeper_client::Acls::anyone_all());
     assert_eq!(
@@ -1484,15 +1471,9 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
         .await
         .unwrap();
     // The second replica was killed and restarted, so both its old and its new session exist.
-    for (n, (port, word)) in [
-        (1, "part"),
-        (2, "part"),
-        (2, "part"),
-        (3, "whole"),
-        (9, "strangers"),
-    ]
-    .into_iter()
-    .enumerate()
+    for (n, (port, count)) in [(1, 1), (2, 2), (2, 2), (3, 3), (9, 4)]
+        .into_iter()
+        .enumerate()
     {
         let path = format!("/counted/replicated-log/{n:010}");
         client
@@ -1503,22 +1484,9 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
             )
             .await
             .unwrap();
-        let seen = run_check(&world, quorum(connect), &known).await;
-        assert_eq!(
-            (seen.finding, &seen.outputs["group"]),
-            (Finding::Holds, &json!(word)),
-            "{seen:?}"
-        );
+        let seen = run_check(&world, group("9"), &EarlierOutputs::new()).await;
+        assert_eq!(seen.outputs["count"], count, "{seen:?}");
     }
-    let seen = run_check(&world, quorum(connect), &known).await;
-    assert!(
-        seen.seen.contains("DANGER: 4 replicas") && seen.seen.contains("10.0.0.9:8083"),
-        "{seen:?}"
-    );
-    assert!(
-        seen.details.iter().any(|line| line.starts_with("DANGER")),
-        "{seen:?}"
-    );
     let seen = run_check(&world, group("0"), &EarlierOutputs::new()).await;
     assert!(
         seen.finding == Finding::Fails && seen.seen.contains("10.0.0.1:8083"),
@@ -1537,16 +1505,6 @@ async fn count_the_group(connect: &str, ensemble: &zk::ensemble::Ensemble) {
         "{seen:?}"
     );
     // Without an ensemble the result is unknown, not a failure.
-    let seen = run_check(&world, quorum("127.0.0.1:1"), &known).await;
-    assert_eq!(
-        (seen.finding, &seen.outputs["group"]),
-        (Finding::Holds, &json!("unknown")),
-        "{seen:?}"
-    );
-    assert_eq!(
-        run_check(&world, quorum("none"), &known).await.outputs["group"],
-        json!("not_asked")
-    );
     let nowhere =
         json!({ "log_group": { "connect": "127.0.0.1:1", "path": "/x", "at_most": "0" } });
     assert_eq!(

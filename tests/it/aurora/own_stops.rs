@@ -73,9 +73,10 @@ const SHUTDOWN_MESSAGES: [&str; 3] = [
 
 #[tokio::test]
 async fn the_sessions_own_stops_do_not_count_as_flapping() {
+    let stable = (json!("no"), "1 of them recent".to_owned());
     assert_eq!(
         diagnose_leadership(&|_| true).await,
-        [(json!("stable"), json!(1)), (json!("stable"), json!(1))],
+        [stable.clone(), stable.clone()],
         "as they ended"
     );
     let killed =
@@ -83,13 +84,13 @@ async fn the_sessions_own_stops_do_not_count_as_flapping() {
             .await;
     assert_eq!(
         killed,
-        [(json!("flapping"), json!(4)), (json!("stable"), json!(1))],
+        [(json!("yes"), "4 of them recent".to_owned()), stable],
         "as if they had been killed"
     );
 }
 
 /// Diagnoses the leadership from the kept log lines: first without the session's list of stops, then with it.
-async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2] {
+async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, String); 2] {
     let dir = tempfile::tempdir().unwrap();
     let hosts: Vec<Value> = LOGS
         .iter()
@@ -131,32 +132,29 @@ async fn diagnose_leadership(kept: &dyn Fn(&str) -> bool) -> [(Value, Value); 2]
         .await;
         logs.insert(HostName::from(name), outputs);
     }
-    let mut known = EarlierOutputs::from([(Register::from("logs"), logs)]);
-    let told = async |known: &EarlierOutputs| {
-        let outputs = outputs_of(
-            &world,
-            "aurora1",
-            json!({ "elections": { "logs": "logs" } }),
-            known,
-        )
-        .await;
-        (outputs["leadership"].clone(), outputs["recent"].clone())
+    let replica = aurora_kinds::outputs::ReplicaOutputs::default().into();
+    let replicas = BTreeMap::from([(HostName::from("aurora1"), replica)]);
+    let mut known = EarlierOutputs::from([
+        (Register::from("logs"), logs),
+        (Register::from("replicas"), replicas),
+    ]);
+    let told = async |world: &Environment, known: &EarlierOutputs| {
+        let verdict = json!({ "verdict": {
+            "replicas": "replicas", "logs": "logs", "quorum": "2", "flapping": "", "messages": "", "damaged": "",
+        } });
+        let outputs = outputs_of(world, "aurora1", verdict, known).await;
+        let headline = outputs["elections"][0].as_str().unwrap();
+        let (_, recent) = headline.rsplit_once(", ").unwrap();
+        (outputs["flapping"].clone(), recent.to_owned())
     };
-    let alone = told(&known).await;
+    let alone = told(&world, &known).await;
     let stops: Vec<(i64, i64)> = STOPS
         .iter()
         .map(|(from, to)| (QUARTER_PAST_MS + from, QUARTER_PAST_MS + to))
         .collect();
     let mut later = Environment::with_stub(world.inventory.clone(), Secrets::default(), Some(stub));
     later.earlier_stops.clone_from(&stops);
-    let in_later_session = outputs_of(
-        &later,
-        "aurora1",
-        json!({ "elections": { "logs": "logs" } }),
-        &known,
-    )
-    .await;
-    assert_eq!(in_later_session["leadership"], "stable");
+    assert_eq!(told(&later, &known).await.0, "no");
     known.own_stops = stops;
-    [alone, told(&known).await]
+    [alone, told(&world, &known).await]
 }

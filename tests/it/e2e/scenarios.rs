@@ -44,17 +44,9 @@ fn assert_verdict(rig: &Rig, decision: &str, contradicted: &str) {
         reasons.iter().all(|reason| reason["evidence"].is_array()),
         "{verdict:#}"
     );
-    let votes = outputs(rig, "quorum");
-    assert_eq!(
-        (&votes["replicas"], &votes["unknown"]),
-        (&3.into(), &0.into()),
-        "{votes:#}"
-    );
-    assert!(
-        outputs(rig, "elections")["story"]
-            .as_array()
-            .is_some_and(|story| !story.is_empty())
-    );
+    assert_eq!(verdict["replicas"].as_array().unwrap().len(), 3);
+    // A headline, and at least one leader.
+    assert!(verdict["elections"][1].is_string(), "{verdict:#}");
 }
 
 fn answered(rig: &Rig, answers: &str) {

@@ -51,8 +51,9 @@ fn members(schema: &Value, found: &mut BTreeSet<String>) {
 }
 
 /// The changelog has an upgrade step for these keys of a runbook.
-const RETIRED_MEMBERS: [&str; 12] = [
+const RETIRED_MEMBERS: [&str; 14] = [
     "ahead_of",
+    "elections",
     "former_phrase",
     "kill_forecast",
     "numbers",
@@ -60,6 +61,7 @@ const RETIRED_MEMBERS: [&str; 12] = [
     "phrase",
     "planned",
     "preview",
+    "recovery_memory",
     "replayed_backup",
     "started_by",
     "wider_phrases",

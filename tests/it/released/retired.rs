@@ -34,7 +34,7 @@ const fn retired(name: &'static str, part: Part, last_release: &'static str) -> 
 runbook::kind::register! { retired("former_phrase_gone", Part::Key { of: "steps" }, "0.10.0") }
 runbook::kind::register! { retired("overridden_with_gone", Part::Key { of: "can_start" }, "0.9.0") }
 runbook::kind::register! { retired("reword_gone", Part::ShownKey { of: "" }, "0.9.0") }
-runbook::kind::register! { retired("elections_gone", Part::Check, "0.9.0") }
+runbook::kind::register! { retired("newest_backup_gone", Part::Check, "0.9.0") }
 runbook::kind::register! { retired("http_gone", Part::Action, "0.9.0") }
 
 const FINISHED: &str = "20270105-121446-practice-2608";
@@ -66,7 +66,12 @@ fn store_with(rig: &Rig, id: &str, lines: &str) -> SessionStore {
 fn a_journal_with_retired_keys_and_a_retired_kind_verifies_and_has_the_same_report() {
     let lines = renamed(
         FINISHED,
-        &["former_phrase", "overridden_with", "reword", "elections"],
+        &[
+            "former_phrase",
+            "overridden_with",
+            "reword",
+            "newest_backup",
+        ],
     );
     // This one is also a field of a kind in the events.
     let lines = lines.replace(",\"overridden_with\":", ",\"overridden_with_gone\":");
@@ -79,7 +84,9 @@ fn a_journal_with_retired_keys_and_a_retired_kind_verifies_and_has_the_same_repo
     assert_eq!(found, facts(&lines_of(FINISHED)).0);
     let report = report::json(&report::build_report(&read_lines(&lines), &state));
     assert!(
-        report["commands"].to_string().contains("elections_gone: {"),
+        report["commands"]
+            .to_string()
+            .contains("newest_backup_gone: {"),
         "{}",
         report["commands"]
     );
@@ -93,7 +100,7 @@ fn an_unfinished_session_that_needs_a_retired_part_is_refused_with_a_way_on() {
     let sessions = store_with(
         &rig,
         STAGED,
-        &renamed(STAGED, &["former_phrase", "elections"]),
+        &renamed(STAGED, &["former_phrase", "newest_backup"]),
     );
     let path = sessions.dir(STAGED).unwrap().journal();
     let before = fs::read(&path).unwrap();
@@ -176,16 +183,16 @@ fn a_name_that_was_never_retired_still_closes_the_journal() {
 
 #[test]
 fn an_author_is_told_the_line_and_what_replaces_it() {
-    let yaml = "format: 1\nid: a\ntitle: A\ndefaults: { elections_gone: { among: b } }\nphases:\n- title: P\n  steps:\n  \
-                - title: S\n    former_phrase_gone: x\n    do: [elections_gone: {}]\n    gates: [http_gone: {}]\n";
+    let yaml = "format: 1\nid: a\ntitle: A\ndefaults: { newest_backup_gone: { among: b } }\nphases:\n- title: P\n  steps:\n  \
+                - title: S\n    former_phrase_gone: x\n    do: [newest_backup_gone: {}]\n    gates: [http_gone: {}]\n";
     let problems = load_runbook("a.yaml", yaml.as_bytes())
         .unwrap_err()
         .to_string();
     assert_eq!(lint_source("a.yaml", yaml.as_bytes()).to_string(), problems);
     let expected = [
-        "a.yaml:4:13: defaults.elections_gone: the kind `elections_gone` was removed after Firstlight 0.9.0 (delete this line)",
+        "a.yaml:4:13: defaults.newest_backup_gone: the kind `newest_backup_gone` was removed after Firstlight 0.9.0 (delete this line)",
         "a.yaml:9:5: phases[0].steps[0].former_phrase_gone: the key `former_phrase_gone` was removed after Firstlight 0.10.0 (delete this line)",
-        "a.yaml:10:10: phases[0].steps[0].do[0].elections_gone: the kind `elections_gone` was removed after Firstlight 0.9.0 (delete this line)",
+        "a.yaml:10:10: phases[0].steps[0].do[0].newest_backup_gone: the kind `newest_backup_gone` was removed after Firstlight 0.9.0 (delete this line)",
         "a.yaml:11:13: phases[0].steps[0].gates[0].http_gone: the kind `http_gone` was removed after Firstlight 0.9.0 (delete this line)",
     ];
     assert_eq!(problems.lines().collect::<Vec<_>>(), expected);

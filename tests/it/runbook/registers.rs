@@ -23,12 +23,16 @@ fn mismatches(yaml: &[u8]) -> Vec<String> {
 #[test]
 fn lint_finds_swapped_registers() {
     let swapped = RUNBOOKS[0].yaml().replace(
-        "recovery_memory: { backups: early, replicas: replicas }",
-        "recovery_memory: { backups: replicas, replicas: early }",
+        "frameworks: { replicas: replicas, backups: early }",
+        "frameworks: { replicas: early, backups: replicas }",
     );
     let found = mismatches(swapped.as_bytes());
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(found[0].contains("needs `backups` in the register `replicas`"));
+    assert!(
+        found
+            .concat()
+            .contains("needs `backups` in the register `replicas`")
+    );
     // All members of this reader are optional.
     let wrong = RUNBOOKS[0].yaml().replace("paths: paths", "paths: early");
     assert_eq!(mismatches(wrong.as_bytes()).len(), 1);

@@ -1424,11 +1424,13 @@ phases:
         danger: reads
         confirm: none
         do:
-          - elections: { logs: logs }
+          - replica: { path: /db }
+            register: replicas
+          - verdict: { replicas: replicas, logs: logs, quorum: "2", flapping: "", messages: "", damaged: "" }
             register: led
 "#;
 
-/// Records the stops that are passed to the `elections` action.
+/// Records the stops that are passed to the `verdict` action.
 #[derive(Default)]
 struct Judge {
     stops: Vec<(i64, i64)>,
@@ -1436,7 +1438,7 @@ struct Judge {
 
 impl World for Judge {
     fn attempt(&mut self, order: &ActionRequest) -> Outcome {
-        if matches!(typed(&order.kind), Typed::Elections(_)) {
+        if matches!(typed(&order.kind), Typed::Verdict(_)) {
             self.stops.clone_from(&order.earlier_outputs.own_stops);
         }
         Outcome::Done(report(&order.kind, order.host.as_str()))
@@ -1448,7 +1450,7 @@ impl World for Judge {
 }
 
 #[test]
-fn the_elections_action_gets_the_stops_of_the_session() {
+fn the_verdict_gets_the_stops_of_the_session() {
     let mut sim = Sim::new(ELECTIONS, Mode::Recovery, Judge::default());
     sim.begin();
     sim.run().unwrap();

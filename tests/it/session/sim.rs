@@ -370,13 +370,6 @@ pub fn report(kind: &Kind, host: &str) -> Report {
         Typed::Backup(_) => {
             json!({ "tasks": 40, "active": 40, "age": "1h 5min", "stale": "no", "timestamp_ms": 1_772_334_000_000_i64 })
         }
-        Typed::Elections(_) => {
-            json!({ "leadership": "flapping", "recent": 3, "leader": "a", "story": [] })
-        }
-        Typed::Quorum(_) => json!({
-            "voting": 0, "unknown": 0, "replicas": 3, "quorum": 2, "has_quorum": "no", "restart": "asks", "rows": [],
-            "group": "whole", "registered": [],
-        }),
         Typed::Replica(_) => json!({ "state": "5e1f", "last": "7", "start_loses": "no" }),
         Typed::RebuiltLog(_) => json!({
             "fit": "yes", "from": "s1", "loses": "nothing, as far as is known", "newer": "no", "begin": "none", "kills": 0,

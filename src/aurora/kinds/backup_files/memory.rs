@@ -1,79 +1,27 @@
-//! `recovery_memory`: warns if this machine may run out of memory during a recovery.
+//! Warns if this machine may run out of memory during a recovery.
 
 use std::path::Path;
 
-use crate::{
-    outputs::{BackupList, ReplicaOutputs},
-    plans::listed_backups,
-};
-use actions::prelude::*;
+use crate::outputs::BackupEntry;
 
 const MB: u64 = 1 << 20;
 
-fields! {
-    /// Estimates the memory that Firstlight needs, from the sizes of the newest backup and of the logs. It compares that
-    /// with the free memory, and with the limits of the process and its control groups. It always passes. Output
-    /// `warning`: only if the memory may not be enough.
-    pub struct RecoveryMemory {
-        /// The register of `backups`.
-        pub backups: String,
-        /// The register of `replica`.
-        pub replicas: String,
-    }
-}
-
-outputs! {
-    struct Outputs {
-        warning: Option<String>,
-    }
-}
-
-impl Spec for RecoveryMemory {
-    fn outputs(&self) -> OutputType {
-        OutputType::of::<Outputs>()
-    }
-
-    fn describe(&self) -> String {
-        "compare the memory that the recovery needs with what this machine has".to_owned()
-    }
-
-    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
-        [
-            read_as::<BackupList>([&self.backups]),
-            read_as::<ReplicaOutputs>([&self.replicas]),
-        ]
-        .concat()
-    }
-}
-
-impl Probe for RecoveryMemory {
-    async fn check(&self, context: &Context<'_>) -> CheckResult {
-        let newest = listed_backups(context, &self.backups)
-            .into_iter()
-            .min_by_key(|entry| entry.rank)
-            .unwrap_or_default();
-        let logs = context
-            .results::<ReplicaOutputs>(&self.replicas)
-            .filter_map(|(_, read)| Some(read.summary?.content.bytes));
-        let needed = estimate(
-            newest.bytes.unwrap_or(0),
-            newest.tasks.unwrap_or(0),
-            logs.sum(),
-        );
-        let room = room(&|path| std::fs::read_to_string(path).ok());
-        let has = room.map_or_else(
-            || "it is unknown how much is free".to_owned(),
-            |(bytes, limit)| format!("{limit} allows {} MB", bytes / MB),
-        );
-        let seen = format!(
-            "Firstlight may need {} MB of memory, and {has}",
-            needed / MB
-        );
-        let warning = room
-            .is_some_and(|(bytes, _)| bytes < needed)
-            .then(|| seen.clone());
-        Ok(Report::passes(seen).with_outputs(Outputs { warning }.into()))
-    }
+/// Compares the need for this backup and these logs with the free memory, and with the limits of the process and its
+/// control groups.
+pub(crate) fn shortage(backup: Option<&BackupEntry>, log_bytes: u64) -> Option<String> {
+    let needed = estimate(
+        backup.and_then(|backup| backup.bytes).unwrap_or(0),
+        backup.and_then(|backup| backup.tasks).unwrap_or(0),
+        log_bytes,
+    );
+    let (bytes, limit) = room(&|path| std::fs::read_to_string(path).ok())?;
+    (bytes < needed).then(|| {
+        format!(
+            "Firstlight may need {} MB of memory, and {limit} allows {} MB",
+            needed / MB,
+            bytes / MB
+        )
+    })
 }
 
 /// A little more than the peak of `cargo bench recovery`.

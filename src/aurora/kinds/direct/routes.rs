@@ -1,8 +1,13 @@
 //! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
 
 use crate::{
-    StartOutputs, log::log_path::LogPathOutputs, outputs::BackupList, plans::listed_backups,
-    schedulers::scheduler_dirs::DirsOutputs, site_release,
+    StartOutputs,
+    backup_files::memory,
+    log::log_path::LogPathOutputs,
+    outputs::{BackupList, ReplicaOutputs},
+    plans::listed_backups,
+    schedulers::scheduler_dirs::DirsOutputs,
+    site_release,
 };
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
 use logs::replog::from_backup::BACKUP_BYTES_MAX;
@@ -21,6 +26,7 @@ fields! {
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `no_log_file`: the checks that are left out because a scheduler has no log file
     /// - `wrong_log_file`: a warning, if the inventory names another file
+    /// - `little_memory`: this machine may run out of memory, by the sizes of the newest backup and of the logs
     /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     ///
     /// `official` and `direct` always describe the two routes.
@@ -49,6 +55,8 @@ fields! {
         pub starts: Option<String> = default,
         /// The register of `log_path`. Its hint becomes the output `other_log`.
         pub paths: Option<String> = default,
+        /// The register of `replica`.
+        pub replicas: Option<String> = default,
     }
 }
 
@@ -65,6 +73,7 @@ outputs! {
         no_log_file: Option<String>,
         wrong_log_file: Option<String>,
         inventory_differs: Option<bool>,
+        little_memory: Option<String>,
         new_hosts: Option<String>,
         recommended: Option<String>,
         too_large: Option<bool>,
@@ -95,6 +104,7 @@ pub struct RouteFacts {
     pub login_doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
     pub backup_bytes: u64,
+    pub little_memory: Option<String>,
     /// Also true if that is unknown.
     pub is_managed: bool,
     pub block_holds: bool,
@@ -123,6 +133,7 @@ impl Spec for RestoreRoutes {
             read_as::<Tolerated>(&self.readable),
             read_as::<LogPathOutputs>(&self.paths),
             read_as::<StartOutputs>(&self.starts),
+            read_as::<ReplicaOutputs>(&self.replicas),
         ]
         .concat()
     }
@@ -170,6 +181,11 @@ impl Probe for RestoreRoutes {
         let newest = listed_backups(context, &self.backups)
             .into_iter()
             .min_by_key(|entry| entry.rank);
+        let log_bytes = self
+            .replicas
+            .iter()
+            .flat_map(|register| context.results::<ReplicaOutputs>(register))
+            .filter_map(|(_, read)| Some(read.summary?.content.bytes));
         let failure = |register: &String| problem(register, true);
         let doubt = |register: &String| problem(register, false);
         let facts = RouteFacts {
@@ -206,6 +222,7 @@ impl Probe for RestoreRoutes {
             direct_doubt: doubt(&self.direct),
             login_doubt: doubt(&self.login),
             new_hosts: new_hosts.clone(),
+            little_memory: memory::shortage(newest.as_ref(), log_bytes.sum()),
             backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
             is_managed: context
                 .first_result::<ManagementOutputs>(&self.management)
@@ -285,6 +302,7 @@ impl RouteFacts {
                 self.without_log_file.iter().joined(", ")
             )),
             wrong_log_file: self.wrong_log_file,
+            little_memory: self.little_memory,
             new_dirs: self.new_hosts,
             new_hosts,
             obstacle: obstacle

@@ -1,127 +1,52 @@
-//! `elections`: lists who led when, according to the logs of all hosts.
+//! Lists who led when, according to the logs of all hosts.
 
 use crate::{
     leaders::leadership::LeadershipOutputs,
-    log::earlier_outputs::{combine_with_watched, elections_in, log_summaries},
-    outputs::LogLinesOutputs,
+    log::earlier_outputs::{elections_in, log_summaries},
 };
 use actions::prelude::*;
 use aurora::backups::words;
 use logs::{
-    logscan::{LeaderEnd, LeaderTerm, count_recent_elections, judge_leadership},
+    logscan::{LeaderEnd, LeaderTerm, count_recent_elections},
     replog::verdict::LeaderStability,
 };
-
-fields! {
-    /// Shows who led when, and why each leadership ended, from every host's `log_lines`.
-    ///
-    /// Outputs:
-    /// - `leadership`: `stable`, `flapping`, `not_registering` or `unknown`
-    /// - `recent`: the number of elections in the last hour of the logs
-    /// - `leader`: the host that was elected last
-    /// - `story`: one line for each leadership
-    pub struct Elections {
-        /// The register with each host's `log_lines` outputs.
-        pub logs: String,
-        /// The register with the outputs of `leadership`, if the leader was watched.
-        pub watched: Option<String> = default,
-    }
-}
-
-output_words! {
-    StabilityWord for LeaderStability {
-        Stable = "stable",
-        Flapping = "flapping",
-        NotRegistering = "not_registering",
-        Unknown = "unknown",
-    }
-}
-
-outputs! {
-    struct Outputs {
-        leadership: Option<LeaderStability> as StabilityWord,
-        recent: u64,
-        leader: String,
-        story: Vec<String>,
-        page: Vec<String>,
-    }
-}
-
-impl Spec for Elections {
-    fn outputs(&self) -> OutputType {
-        OutputType::of::<Outputs>()
-    }
-
-    fn describe(&self) -> String {
-        format!("show who led when, from `{}`", self.logs)
-    }
-
-    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
-        [
-            read_as::<LogLinesOutputs>([&self.logs]),
-            read_as::<LeadershipOutputs>(&self.watched),
-        ]
-        .concat()
-    }
-
-    fn facts(&self) -> KindFacts<'_> {
-        KindFacts {
-            needs_own_stops: true,
-            ..KindFacts::default()
-        }
-    }
-}
 
 /// Maximum number of listed leaderships.
 const TIMELINE_MAX: usize = 40;
 
-impl Probe for Elections {
-    async fn check(&self, context: &Context<'_>) -> CheckResult {
-        if !context.has_register(&self.logs) {
-            return Err(format!("{} has no result yet", self.logs));
+/// Returns a headline, and a line for each leadership. `logs` and `watched` are the registers of `log_lines` and
+/// `leadership`.
+pub(crate) fn describe(
+    context: &Context<'_>,
+    leadership: LeaderStability,
+    logs: &str,
+    watched: Option<&String>,
+) -> Vec<String> {
+    let mut elections: Vec<(&HostName, LeaderTerm)> = Vec::new();
+    for (host, outputs) in context.results(logs) {
+        for election in elections_in(context, &outputs) {
+            elections.push((host, election));
         }
-        let mut elections: Vec<(&HostName, LeaderTerm)> = Vec::new();
-        for (host, outputs) in context.results(&self.logs) {
-            for election in elections_in(context, &outputs) {
-                elections.push((host, election));
-            }
-        }
-        elections.sort_by_key(|(_, election)| election.started_ms);
-        let summaries = log_summaries(context, &self.logs);
-        let (by_logs, _) = judge_leadership(&summaries);
-        let leadership = combine_with_watched(by_logs, context, self.watched.as_ref());
-        let recent = count_recent_elections(&summaries);
-
-        let mut timeline = timeline_lines(&elections);
-        if let Some(LeadershipOutputs { says, .. }) = context.optional_result(self.watched.as_ref())
-        {
-            timeline.push(format!("ZooKeeper, watched: {says}"));
-        }
-        let leader = phrase("", elections.last().map(|(host, _)| host), "");
-        let headline = match leadership {
-            LeaderStability::Stable => "one stable leader",
-            LeaderStability::Flapping => "the leader keeps changing",
-            LeaderStability::NotRegistering => {
-                "leaders stop because they cannot register with Mesos"
-            }
-            LeaderStability::Unknown => "the leader is unknown",
-        };
-        let message = format!(
-            "{headline}: {} elections in the logs of {} hosts, {recent} of them recent",
-            elections.len(),
-            summaries.len()
-        );
-        let outputs = Outputs {
-            leadership: Some(leadership),
-            recent,
-            leader,
-            story: timeline.clone(),
-            page: timeline.clone(),
-        };
-        Ok(Report::passes(message)
-            .with_details(timeline)
-            .with_outputs(outputs.into()))
     }
+    elections.sort_by_key(|(_, election)| election.started_ms);
+    let summaries = log_summaries(context, logs);
+    let headline = match leadership {
+        LeaderStability::Stable => "one stable leader",
+        LeaderStability::Flapping => "the leader keeps changing",
+        LeaderStability::NotRegistering => "leaders stop because they cannot register with Mesos",
+        LeaderStability::Unknown => "the leader is unknown",
+    };
+    let mut lines = vec![format!(
+        "{headline}: {} elections in the logs of {} hosts, {} of them recent",
+        elections.len(),
+        summaries.len(),
+        count_recent_elections(&summaries)
+    )];
+    lines.extend(timeline_lines(&elections));
+    if let Some(LeadershipOutputs { says, .. }) = context.optional_result(watched) {
+        lines.push(format!("ZooKeeper, watched: {says}"));
+    }
+    lines
 }
 
 /// Returns the newest leaderships, one per line, oldest first.

@@ -9,8 +9,7 @@ use crate::{
     leaders::roster::build_roster,
     log::{
         earlier_outputs::{old_ends, sorted_hosts},
-        log_group::GroupState,
-        quorum::QuorumOutputs,
+        verdict::parse_quorum,
     },
     outputs::{LogLinesOutputs, ReplicaOutputs},
 };
@@ -33,8 +32,10 @@ fields! {
         /// The register of the action that renamed the old logs. If a host has no such output, its old log may still be
         /// there. Without this key, all logs that were read will be renamed later.
         pub aside: Option<String> = default,
-        /// The register with the outputs of `quorum`, which saw the registered replicas while the schedulers were running.
-        pub quorum: Option<String> = default,
+        /// The quorum size. It tells how many replicas there are.
+        pub quorum: Option<Text> = default,
+        /// The register of a `log_group` from before the stop. If that has failed, an unknown replica may exist.
+        pub registered: Option<String> = default,
         /// The register with each host's `log_lines` outputs. They show the last position that a leader wrote.
         pub logs: Option<String> = default,
         /// With `direct`, the old logs are renamed later, and the position always lies beyond them.
@@ -48,6 +49,11 @@ outputs! {
         old: String,
         sure: bool,
         page: Vec<String>,
+    }
+
+    /// The outputs of a `log_group` that may have failed.
+    struct Group {
+        registered: Option<Vec<String>>,
     }
 }
 
@@ -64,7 +70,7 @@ impl Spec for LogBegin {
         [
             read_as::<ReplicaOutputs>([&self.replicas]),
             read_as::<Value>(&self.aside),
-            read_as::<QuorumOutputs>(&self.quorum),
+            read_as::<Group>(&self.registered),
             read_as::<LogLinesOutputs>(&self.logs),
         ]
         .concat()
@@ -93,11 +99,10 @@ impl Probe for LogBegin {
             })
             .map(|host| format!("{host}, whose old log was not renamed"))
             .collect();
-        let quorum_outputs = context.optional_result::<QuorumOutputs>(self.quorum.as_ref());
-        let strangers = unknown_replicas(context, quorum_outputs.as_ref(), &hosts).await;
+        let strangers = unknown_replicas(context, self.registered.as_deref(), &hosts).await;
         let all_in_inventory = strangers.is_empty();
         old.extend(strangers);
-        let quorum = quorum_outputs.and_then(|outputs| outputs.quorum);
+        let quorum = self.quorum.as_ref().map(parse_quorum).transpose()?;
         let unnamed = quorum.map_or(0, |quorum| group_size(quorum).saturating_sub(hosts.len()));
         if unnamed > 0 {
             old.push(format!(
@@ -172,16 +177,15 @@ impl Probe for LogBegin {
 /// host.
 async fn unknown_replicas(
     context: &Context<'_>,
-    counted: Option<&QuorumOutputs>,
+    register: Option<&str>,
     hosts: &[HostName],
 ) -> Vec<String> {
-    let Some(outputs) = counted else {
+    // A cluster without ZooKeeper has no such result.
+    let Some(register) = register.filter(|register| context.has_register(register)) else {
         return Vec::new();
     };
-    let Some(registered) = &outputs.group.registered else {
-        if outputs.group.group == Some(GroupState::NotAsked) {
-            return Vec::new();
-        }
+    let group = context.first_result::<Group>(register);
+    let Some(registered) = group.and_then(|group| group.registered) else {
         return vec!["unknown replicas that were registered in ZooKeeper".to_owned()];
     };
     let roster = build_roster(context.env, hosts, URL_VAR).await;

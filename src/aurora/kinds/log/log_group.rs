@@ -5,8 +5,6 @@
 //! does not belong: an old host that still runs, or another cluster with the same path. This check cannot tell
 //! which one it is.
 
-use std::cmp::Ordering;
-
 use actions::{kinds::zookeeper, prelude::*};
 use text::units::ensemble::Znode;
 
@@ -25,27 +23,10 @@ fields! {
     }
 }
 
-output_words! {
-    pub enum GroupState {
-        Strangers = "strangers",
-        Whole = "whole",
-        Part = "part",
-        NotAsked = "not_asked",
-    }
-}
-
 outputs! {
     pub struct LogGroupOutputs {
         count: usize,
         registered: Vec<String>,
-    }
-}
-
-outputs! {
-    /// The part of the outputs of `quorum` that comes from ZooKeeper.
-    pub struct GroupOutputs {
-        group: Option<GroupState> as OrUnknown,
-        registered: Option<Vec<String>> as OrNull,
     }
 }
 
@@ -174,51 +155,6 @@ pub(crate) async fn read_registered(
 ) -> Result<RegisteredReplicas, String> {
     let nodes = zookeeper::read_replica_nodes(context, connect, path).await?;
     Ok(RegisteredReplicas::from_nodes(&nodes.unwrap_or_default()))
-}
-
-/// Compares the group with the expected number of replicas. Returns a sentence and outputs.
-pub(crate) async fn compare_group_size(
-    context: &Context<'_>,
-    connect: &str,
-    path: &str,
-    expected: usize,
-) -> (String, GroupOutputs) {
-    let replicas = match read_registered(context, connect, path).await {
-        Ok(replicas) => replicas,
-        Err(why) => {
-            let text = format!("it is unknown who is registered in ZooKeeper: {why}");
-            return (text, GroupOutputs::default());
-        }
-    };
-    let count = replicas.addresses.len();
-    let named = if count == 0 {
-        "none".to_owned()
-    } else {
-        replicas.describe()
-    };
-    let (group, text) = match count.cmp(&expected) {
-        Ordering::Greater => (
-            Some(GroupState::Strangers),
-            format!(
-                "DANGER: {count} replicas are registered under {path}, but only {expected} belong there ({named}): an \
-                 unknown replica votes. An old host is still running, or another cluster uses the same path. Find \
-                 and stop it before you initialize a new log"
-            ),
-        ),
-        Ordering::Equal => (
-            Some(GroupState::Whole),
-            format!("{count} replicas are registered under {path}, as expected"),
-        ),
-        Ordering::Less => (
-            Some(GroupState::Part),
-            format!(
-                "{count} of {expected} replicas are registered under {path} ({named}): the others are down, or cannot \
-                 reach ZooKeeper"
-            ),
-        ),
-    };
-    let registered = Some(replicas.addresses);
-    (text, GroupOutputs { group, registered })
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@ pub(crate) mod log_group;
 pub(crate) mod log_path;
 pub(crate) mod other_restore;
 pub(crate) mod progress;
-pub(crate) mod quorum;
 pub(crate) mod rebuilt_log;
 pub(crate) mod replica;
 pub(crate) mod restored_log;

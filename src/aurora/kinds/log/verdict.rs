@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     frameworks::FrameworksOutputs,
-    leaders::leadership::LeadershipOutputs,
+    leaders::{elections, leadership::LeadershipOutputs},
     log::{
         earlier_outputs::{
             combine_with_watched, end_outputs, load_replicas, log_summaries, replica_path,
@@ -50,6 +50,7 @@ fields! {
     /// - `replicas`: a table with `host`, `log`, `holds` and `fit`
     /// - `flapping`, `messages`, `damaged`: the evidence's answer to each question, `yes`, `no` or `unsure`; `seen` has
     ///   them in words
+    /// - `elections`: with `logs`, who led when, and why each leadership ended
     /// - `contradicted`, `challenge`: `yes` if one of your answers contradicts the evidence, and which one
     /// - `contrary`: `none`, `one` or `several` voting replicas next to a good quorum have another state that could replace
     ///   it. `host` is the first of them
@@ -217,6 +218,10 @@ impl Probe for Verdict {
         let start_error =
             describe_start_errors(context, self.logs.as_deref()).filter(|_| !self.stopped);
         details.extend(start_error.clone());
+        let elections = self.logs.as_ref().map(|logs| {
+            elections::describe(context, evidence.leadership, logs, self.watched.as_ref())
+        });
+        details.extend(elections.iter().flatten().cloned());
         let outputs = VerdictOutputs {
             decision: (&judged.decision).into(),
             contrary: Some(none_one_or_several(judged.conflicting_hosts().len())),
@@ -250,6 +255,7 @@ impl Probe for Verdict {
             orphans: None,
             advice: Some(advice(&judged, &evidence, start_error.is_some())),
             start_error,
+            elections,
             seen: describe_evidence(&judged.answers),
             flapping,
             messages,

@@ -128,6 +128,7 @@ outputs! {
         orphans: Option<String>,
         advice: Option<String>,
         start_error: Option<String>,
+        elections: Option<Vec<String>>,
         flapping: Option<TriageAnswer> as AnswerWord,
         messages: Option<TriageAnswer> as AnswerWord,
         damaged: Option<TriageAnswer> as AnswerWord,

@@ -7,7 +7,6 @@ mod plans;
 
 pub use crate::{
     log::log_group::LogGroupOutputs,
-    log::quorum::QuorumOutputs,
     schedulers::login::LoginOutputs,
     tasks::{kill_count::KillCount, master::MasterOutputs},
 };

@@ -434,22 +434,16 @@ fn the_leadership_watch_detects_a_flapping_leader() {
             [("s1".into(), seen.outputs.clone())].into(),
         )]
         .into();
-        let logs = [(
-            "logs".into(),
-            [(
-                "s1".into(),
-                aurora_kinds::outputs::LogLinesOutputs::default().into(),
-            )]
-            .into(),
-        )];
-        let known = known.registers.into_iter().chain(logs).collect();
-        let told = run_check(
-            &world,
-            json!({ "elections": { "logs": "logs", "watched": "watched" } }),
-            &known,
-        )
-        .await;
-        assert_eq!(told.outputs["leadership"], "flapping", "{told:?}");
+        let logs: serde_json::Value = aurora_kinds::outputs::LogLinesOutputs::default().into();
+        let replica = aurora_kinds::outputs::ReplicaOutputs::default().into();
+        let others = [("logs", logs), ("replicas", replica)]
+            .map(|(register, outputs)| (register.into(), [("s1".into(), outputs)].into()));
+        let known = known.registers.into_iter().chain(others).collect();
+        let verdict = json!({ "verdict": {
+            "replicas": "replicas", "logs": "logs", "watched": "watched", "quorum": "2", "flapping": "", "messages": "", "damaged": "",
+        } });
+        let told = run_check(&world, verdict, &known).await;
+        assert_eq!(told.outputs["flapping"], "yes", "{told:?}");
         assert!(
             told.details
                 .iter()
