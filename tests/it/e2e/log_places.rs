@@ -92,3 +92,24 @@ fn a_deleted_log_adds_its_changes_and_ends_a_run_that_names_the_backup() {
         assert!(rig.report().contains("Saved from deletion"));
     }
 }
+
+#[test]
+#[ignore = "long"]
+fn a_replaced_file_that_is_still_open_does_not_make_a_deleted_log() {
+    let rig = Rig::created(Scenario::Flapping, 3);
+    let replaced = rig
+        .cluster()
+        .layout()
+        .home("s1")
+        .log_dir()
+        .join("000001.log");
+    let _held = fs::File::create_new(&replaced).unwrap();
+    fs::remove_file(replaced).unwrap();
+    let rig = rig.started();
+    let answers = rig.file("answers.yaml", &answers_text(Scenario::Flapping));
+    rig.stop_after(rig.start_recovery(&answers), "judge");
+    assert_eq!(
+        outputs(&rig, "verdict")["diagnosis"],
+        "The replicated log cannot be replayed"
+    );
+}

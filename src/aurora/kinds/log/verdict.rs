@@ -385,7 +385,9 @@ impl Verdict {
         may_be_elsewhere: bool,
     ) -> String {
         if judged.decision == LogDecision::Reinitialize {
-            if !self.stopped && open_files(context, &self.replicas).await.can_be_saved {
+            // A scheduler that keeps restarting replaces files, and has the old ones open for a moment.
+            let may_be_deleted = !self.stopped && !judged.is_unreplayable();
+            if may_be_deleted && open_files(context, &self.replicas).await.can_be_saved {
                 return "The replicated log was deleted, but its files are still open".to_owned();
             }
             if may_be_elsewhere {

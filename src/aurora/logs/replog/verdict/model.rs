@@ -450,6 +450,13 @@ impl LogVerdict {
         self.reasons_with(code).next().is_some()
     }
 
+    /// True if every replica has a log that Mesos can read, but Aurora cannot.
+    pub fn is_unreplayable(&self) -> bool {
+        self.replicas
+            .iter()
+            .all(|replica| replica.log == UNREPLAYABLE)
+    }
+
     /// Returns what is wrong, in a few words; the headline says what to do.
     pub fn diagnosis(&self) -> String {
         let any_good = self
@@ -461,12 +468,7 @@ impl LogVerdict {
             LogDecision::Reinitialize if any_good => {
                 "The replicated log cannot be trusted".to_owned()
             }
-            LogDecision::Reinitialize
-                if self
-                    .replicas
-                    .iter()
-                    .all(|replica| replica.log == UNREPLAYABLE) =>
-            {
+            LogDecision::Reinitialize if self.is_unreplayable() => {
                 "The replicated log cannot be replayed".to_owned()
             }
             LogDecision::Reinitialize => "The replicated log is lost".to_owned(),
