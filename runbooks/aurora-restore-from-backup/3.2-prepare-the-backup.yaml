@@ -1,6 +1,6 @@
 # Restore: prepare the backup.
 #
-# Aurora's page: find the backup. Firstlight also adds the old log's later changes to it, in one of the three `replay`
+# Aurora's page: find the backup. Firstlight also adds the old log's later changes to it, in one of the two `replay`
 # steps, and shows what it kills. No host is changed.
 
 conditions:
@@ -65,23 +65,6 @@ steps:
   route: official
   when: { say: someone else has restored a backup, text: "{{ outputs.other.found }}", is: ["yes"] }
 
-- id: replay-readable
-  title: Make the backup of the chosen plan
-  why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
-  expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
-  when: { all: [{ say: the stopped log is not lost, not: log_is_lost }, { not: wants_earlier_state }] }
-  danger: reads
-  may_skip: true
-  timeout: 30min
-  do:
-    - recovery_plans:
-        { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}" }
-      register: replayed
-  again_from: choose-backup
-  holds_until: choose-backup
-  checks: [new_backup_is_here]
-
 - id: replay-earlier
   title: Make the backup of the earlier state
   why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
@@ -101,15 +84,15 @@ steps:
   checks: [new_backup_is_here]
 
 - id: replay
-  title: Look for later changes to add to the backup
-  why: The renamed logs may still have transactions from after the backup. With them, a restore kills fewer tasks.
+  title: Make the backup of the chosen plan
+  why: The old logs may still have changes from after the backup. Firstlight adds those that the plan keeps, so that fewer tasks die.
   expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
   by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
   on_paper: |-
     # Optional, and recommended: it kills fewer tasks. Copy the renamed logs to one machine.
     # Name the result scheduler-backup-SOMETHING, and choose it in the next step.
     firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
-  when: log_is_lost
+  when: { any: [log_is_lost, { not: wants_earlier_state }] }
   danger: reads
   confirm: key
   with: [move-aside, stop-schedulers]
@@ -125,6 +108,7 @@ steps:
       from: replayed
       table: adoptable
       optional: true
+      when: log_is_lost
   do:
     - recovery_plans:
         { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}",
