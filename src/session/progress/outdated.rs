@@ -418,6 +418,9 @@ impl State {
     /// The first completed step before the current one that has to run again: its result has changed, and a later step
     /// relies on it.
     pub(crate) fn first_invalidated_step(&self) -> Option<&StepState> {
+        if self.drift.is_empty() {
+            return None;
+        }
         self.all_steps()
             .take(self.current_position()?)
             .find(|step| {
