@@ -13,6 +13,7 @@ use hosts::ProcessInfo;
 
 const ADDRESS_FLAG: &str = "ip";
 const REPLICA_PORT: &str = "LIBPROCESS_PORT";
+const LOOKS_MAX: usize = 3;
 
 /// A port that the next start opens.
 struct Needed {
@@ -34,19 +35,13 @@ pub(super) async fn check(
     if needed.is_empty() {
         return;
     }
-    let Some(listeners) = listeners(scheduler, &needed).await else {
+    let Some(taken) = until_owners_are_known(|| taken_ports(scheduler, &needed)).await else {
         findings.untested.push("ports");
         return;
     };
-    for port in &needed {
-        let Some(listener) = listeners
-            .iter()
-            .find(|listener| port.conflicts_with(listener))
-        else {
-            continue;
-        };
+    for (port, owner) in taken {
         let subject = format!("its port {} ({})", port.port, port.setting);
-        match foreign_owner(scheduler, listener).await {
+        match owner {
             Owner::Scheduler => {}
             Owner::Other(program) if port.is_on_host => findings.faults.push(format!(
                 "{program} has {subject}. Stop that program, or change the port"
@@ -59,6 +54,34 @@ pub(super) async fn check(
             )),
         }
     }
+}
+
+/// A scheduler that keeps restarting can end between the look at its port and that at the processes.
+async fn until_owners_are_known<P, F>(mut look: impl FnMut() -> F) -> Option<Vec<(P, Owner)>>
+where
+    F: Future<Output = Option<Vec<(P, Owner)>>>,
+{
+    for _ in 1..LOOKS_MAX {
+        let taken = look().await?;
+        if !taken.iter().any(|(_, owner)| *owner == Owner::Unknown) {
+            return Some(taken);
+        }
+    }
+    look().await
+}
+
+async fn taken_ports<'a>(
+    scheduler: &Scheduler<'_>,
+    needed: &'a [Needed],
+) -> Option<Vec<(&'a Needed, Owner)>> {
+    let listeners = listeners(scheduler, needed).await?;
+    let mut taken = Vec::new();
+    for port in needed {
+        if let Some(listener) = listeners.iter().find(|one| port.conflicts_with(one)) {
+            taken.push((port, foreign_owner(scheduler, listener).await));
+        }
+    }
+    Some(taken)
 }
 
 /// Leaves out the ports that the running scheduler has opened. They are free once it stops.
@@ -135,6 +158,7 @@ async fn listeners(scheduler: &Scheduler<'_>, needed: &[Needed]) -> Option<Vec<L
     on_ports(scheduler.context, &pids, &ports).await
 }
 
+#[derive(Debug, PartialEq)]
 enum Owner {
     Scheduler,
     /// The name of its program, with the process id.
@@ -192,6 +216,24 @@ async fn foreign_owner(scheduler: &Scheduler<'_>, listener: &Listener) -> Owner 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn an_unknown_owner_counts_only_if_it_stays() {
+        for (unknown_looks, expected) in [(2, Owner::Scheduler), (3, Owner::Unknown)] {
+            let mut looks = 0;
+            let look = || {
+                looks += 1;
+                let owner = if looks > unknown_looks {
+                    Owner::Scheduler
+                } else {
+                    Owner::Unknown
+                };
+                std::future::ready(Some(vec![(8081, owner)]))
+            };
+            let taken = until_owners_are_known(look).await;
+            assert_eq!(taken, Some(vec![(8081, expected)]));
+        }
+    }
 
     #[test]
     fn only_a_listener_on_an_overlapping_address_takes_the_port() {
