@@ -218,9 +218,7 @@ impl Probe for Verdict {
         let start_error =
             describe_start_errors(context, self.logs.as_deref()).filter(|_| !self.stopped);
         details.extend(start_error.clone());
-        let elections = self.logs.as_ref().map(|logs| {
-            elections::describe(context, evidence.leadership, logs, self.watched.as_ref())
-        });
+        let elections = self.elections(context, &evidence);
         details.extend(elections.iter().flatten().cloned());
         let outputs = VerdictOutputs {
             decision: (&judged.decision).into(),
@@ -377,6 +375,17 @@ async fn judge(
 }
 
 impl Verdict {
+    fn elections(&self, context: &Context<'_>, evidence: &VerdictInput) -> Option<Vec<String>> {
+        let logs = self.logs.as_ref()?;
+        let watched = self.watched.as_ref();
+        Some(elections::describe(
+            context,
+            evidence.leadership,
+            logs,
+            watched,
+        ))
+    }
+
     /// A log is not lost while its deleted files are open, or while a host that nobody has read may have it.
     async fn diagnosis(
         &self,
