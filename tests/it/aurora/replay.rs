@@ -238,6 +238,29 @@ async fn the_log_of_a_returned_host_makes_a_better_plan() {
 }
 
 #[tokio::test]
+async fn the_backup_of_a_plan_is_called_damaged_if_it_has_become_unusable() {
+    use aurora_kinds::outputs::{BackupEntry, BackupList, BaseFile, PlansOutputs};
+    let dir = tempfile::tempdir().unwrap();
+    let (world, mut known) = diagnosed_as(dir.path(), DISASTER, 0).await;
+    let kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "master": silent_master(), "chosen": "plan" } });
+    let before = run_check(&world, kind.clone(), &known).await.outputs;
+    let damaged = BackupEntry {
+        host: "s2".into(),
+        name: "newer".to_owned(),
+        fit: false,
+        ..BackupEntry::default()
+    };
+    let mut chosen = PlansOutputs::read(&before).choose("restore").unwrap();
+    chosen.base_file = Some(BaseFile::of(&damaged));
+    known.insert("plan".into(), [("local".into(), chosen.into())].into());
+    let found = known.registers.entry("found".into()).or_default();
+    let backups = vec![damaged];
+    found.insert("s2".into(), BackupList { backups }.into());
+    let said = run_check(&world, kind, &known).await.outputs["other_base"].to_string();
+    assert!(said.contains("newer on s2, which is DAMAGED"), "{said}");
+}
+
+#[tokio::test]
 async fn a_plan_outlives_the_hosts_of_its_logs() {
     let dir = tempfile::tempdir().unwrap();
     let (world, mut known) = diagnosed(dir.path()).await;

@@ -209,7 +209,9 @@ impl Probe for RecoveryPlans {
             .map(|log| log.host.clone())
             .filter(|host| built.replay.is_some() && context.is_excluded(&host.as_str().into()));
         let base_file = built.plain.first().map(|(entry, _)| BaseFile::of(entry));
-        let listed = listed_backups(context, &self.backups);
+        // `listed_backups` would leave out the unusable ones.
+        let lists = context.results::<BackupList>(&self.backups);
+        let listed: Vec<_> = lists.flat_map(|(_, list)| list.backups).collect();
         let mut outputs = PlansOutputs {
             other_base: chosen
                 .as_ref()
