@@ -20,10 +20,10 @@ needs:
   services: [etcd]
 
 conditions:
-  list-elsewhere: { text: "{{ outputs.lost.list }}", is: elsewhere }
-  list-in-file: { text: "{{ outputs.lost.list }}", is: file }
-  list-in-configuration: { text: "{{ outputs.lost.list }}", is: configuration }
-  list-in-manifest: { text: "{{ outputs.lost.list }}", is: manifest }
+  list-elsewhere: { say: Firstlight cannot edit the list of members, text: "{{ outputs.lost.list }}", is: elsewhere }
+  list-in-file: { say: the members are listed in an environment file, text: "{{ outputs.lost.list }}", is: file }
+  list-in-configuration: { say: the members are listed in a configuration file, text: "{{ outputs.lost.list }}", is: configuration }
+  list-in-manifest: { say: the members are listed in a manifest, text: "{{ outputs.lost.list }}", is: manifest }
 
 # A team's own steps run before these.
 points: { before_stop: stop, after_start: serves }
@@ -70,19 +70,6 @@ outline:
         why: A running process does not prove that the cluster serves.
         without: You could leave a cluster that takes no writes.
 
-# The conditions in words, for `firstlight plan`.
-branches:
-  - when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
-    say: the hosts have API servers of Kubernetes
-  - { when: list-elsewhere, say: Firstlight cannot edit the list of members }
-  - { when: list-in-file, say: the members are listed in an environment file }
-  - { when: list-in-configuration, say: the members are listed in a configuration file }
-  - { when: list-in-manifest, say: the members are listed in a manifest }
-  - { when: { text: "{{ outputs.seen.quorum }}", is: ["no"] }, say: the cluster has no quorum }
-  - { when: { text: "{{ outputs.lost.there }}", is: ["yes"] }, say: the data directory exists }
-  - { when: { text: "{{ outputs.lost.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }
-  - { when: { text: "{{ outputs.names.promote }}", is: ["yes"] }, say: the member joins as a learner }
-
 host_columns:
   - title: data
     on: members
@@ -114,7 +101,7 @@ phases:
           - etcd_diagnosis: { among: members, members: member }
             register: seen
         ends:
-          when: { text: "{{ outputs.seen.quorum }}", is: "no" }
+          when: { say: the cluster has no quorum, text: "{{ outputs.seen.quorum }}", is: "no" }
           outcome: >-
             nothing was changed: only {{ outputs.seen.with_a_leader }} of {{ outputs.seen.hosts }} members have a leader, which is no
             quorum. To restore the cluster, run: firstlight start etcd-restore
@@ -221,10 +208,13 @@ phases:
             say: no process uses its data
         do:
           - files: { move_aside: { path: "{{ outputs.lost.old }}" } }
-            when: { text: "{{ outputs.lost.there }}", is: "yes" }
+            when: { say: the data directory exists, text: "{{ outputs.lost.there }}", is: "yes" }
             register: aside
           - files: { move_aside: { path: "{{ host.wal_dir }}" } }
-            when: { all: [{ not: { text: "{{ host.wal_dir }}", is: "" } }, { text: "{{ outputs.lost.old_log }}", is: "yes" }] }
+            when:
+              all:
+                - not: { text: "{{ host.wal_dir }}", is: "" }
+                - { say: the write-ahead log has its own directory, text: "{{ outputs.lost.old_log }}", is: "yes" }
             register: log_aside
         gates:
           - files: { absent: { path: "{{ host.data_dir }}/member/snap" } }
@@ -329,7 +319,7 @@ phases:
         expect: etcd lists it as a full member.
         by_hand: etcdctl --endpoints {{ host.client }} member list; member promote ID
         on: { host: "{{ outputs.names.helper }}" }
-        when: { text: "{{ outputs.names.promote }}", is: "yes" }
+        when: { say: the member joins as a learner, text: "{{ outputs.names.promote }}", is: "yes" }
         danger: changes
         confirm: key
         with: stop
@@ -365,7 +355,9 @@ phases:
         expect: Every API server on these hosts is ready.
         by_hand: kubectl get --raw '/readyz?verbose'
         on: members
-        when: { all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }] }
+        when:
+          say: the hosts have API servers of Kubernetes
+          all: [{ text: "{{ outputs.seen.api_servers }}", known: true }, { text: "{{ outputs.seen.api_servers }}", at_least: "1" }]
         danger: reads
         may_skip: true
         gates:

@@ -159,13 +159,6 @@ outline:
         why: A running process does not prove that the cluster serves.
         without: You could leave a cluster that takes no writes.
 
-# The conditions in words, for `firstlight plan`.
-branches:
-  - { when: { not: { text: "{{ inputs.source.what }}", is: [surviving data] } }, say: you restore a file }
-  - { when: { text: "{{ outputs.account.lacks }}", is: ["0"] }, say: no revision is lost }
-  - { when: { text: "{{ outputs.api.ready }}", is: ["no"] }, say: Kubernetes is not ready }
-  - { when: { text: "{{ outputs.survivor.old_log }}", is: ["yes"] }, say: the write-ahead log has its own directory }
-
 host_columns:
   - title: data
     on: members
@@ -712,7 +705,7 @@ phases:
                 version: "{{ inputs.source.version }}"
                 encryption_keys: "{{ inputs.source.encryption_keys }}"
             say: the hosts allow this snapshot
-            when: { not: { text: "{{ inputs.source.what }}", is: surviving data } }
+            when: { say: you restore a file, not: { text: "{{ inputs.source.what }}", is: surviving data } }
             within: 5s
 
       - id: copy
@@ -759,7 +752,10 @@ phases:
           - files: { move_aside: { path: "{{ outputs.survivor.old }}" } }
             register: aside
           - files: { move_aside: { path: "{{ host.wal_dir }}" } }
-            when: { all: [{ not: { text: "{{ host.wal_dir }}", is: "" } }, { text: "{{ outputs.survivor.old_log }}", is: "yes" }] }
+            when:
+              all:
+                - not: { text: "{{ host.wal_dir }}", is: "" }
+                - { say: the write-ahead log has its own directory, text: "{{ outputs.survivor.old_log }}", is: "yes" }
             register: log_aside
         gates:
           - files: { exists: { path: "{{ outputs.aside.to }}" } }
@@ -1081,7 +1077,7 @@ phases:
         why: "{{ outputs.api.seen }}. After this step, the restore is final."
         expect: Often the settings of the API server need a correction, and the restored data can stay.
         by_hand: read the log of the API server, and decide
-        when: { text: "{{ outputs.api.ready }}", is: "no" }
+        when: { say: Kubernetes is not ready, text: "{{ outputs.api.ready }}", is: "no" }
         decision:
           headline: etcd is up, but Kubernetes is not ready
           warns: true
@@ -1136,7 +1132,7 @@ phases:
               most: revision
             register: now
           - etcd_restore: { lost: { what: "{{ outputs.account.loss }}" } }
-            when: { not: { text: "{{ outputs.account.lacks }}", is: "0" } }
+            when: { not: { say: no revision is lost, text: "{{ outputs.account.lacks }}", is: "0" } }
             register: loss
 
   - id: cleanup

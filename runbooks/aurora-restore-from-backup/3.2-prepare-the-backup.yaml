@@ -5,6 +5,11 @@
 
 conditions:
   log_is_lost: { say: the stopped log is lost, text: "{{ outputs.final.decision }}", is: [reinitialize] }
+  # If the plan would now begin with another file, a person is asked again. An answers file has its limit.
+  plan_stands:
+    all:
+      - { text: "{{ outputs.replayed.stands }}", is: ["yes"] }
+      - any: [has_limit, { not: { text: "{{ outputs.replayed.other_base }}", known: true } }]
 
 checks:
   new_backup_is_here:
@@ -160,8 +165,7 @@ steps:
       agreed:
         answer: "{{ outputs.replayed.path }}"
         sha256: "{{ outputs.replayed.sha256 }}"
-        when: { text: "{{ outputs.replayed.stands }}", is: ["yes"] }
-        ask_if: { text: "{{ outputs.replayed.other_base }}", known: true }
+        when: plan_stands
   do:
     - backup:
         path: "{{ inputs.backup.path }}"

@@ -72,8 +72,9 @@ pub struct Runbook {
     /// The wizard's checklist. Without it, each phase is a heading and each step an item.
     #[serde(default)]
     pub outline: Vec<OutlineSection>,
-    /// Words that `firstlight plan` prints in place of conditions.
+    /// The `say` of all conditions. The loader collects them here.
     #[serde(default)]
+    #[schemars(skip)]
     pub branches: Vec<Branch>,
     /// Other words for the commands in `by_hand` and `on_paper`, such as those of your system's older releases.
     #[serde(default)]
@@ -612,8 +613,6 @@ pub struct AgreedAnswer {
     pub unattended: Option<Condition>,
     /// For a pick: only an entry with this `sha256` is the answer.
     pub sha256: Option<Text>,
-    /// If this is true, a person is asked again. For an answers file, the answer still stands.
-    pub ask_if: Option<Condition>,
 }
 
 /// A regular expression that the whole answer must match.

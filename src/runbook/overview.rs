@@ -64,8 +64,7 @@ pub struct OutlineItem {
 }
 
 /// A condition in words.
-#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct Branch {
     /// The condition, as the steps have it.
     pub when: Condition,
@@ -231,9 +230,6 @@ pub struct OfferedAction {
 impl Checker<'_> {
     pub(crate) fn check_overview(&mut self, runbook: &Runbook) {
         let root = DocPath::root();
-        for (path, branch) in root.list("branches", &runbook.branches) {
-            self.require_literal(&branch.say, &path.key("say"));
-        }
         for (path, step) in steps_with_paths(runbook) {
             if let Some(watch) = &step.watch
                 && let Some(OnLeave { block, .. }) = &watch.on_leave

@@ -53,6 +53,8 @@ inventory_registry::submit! { since_0_10("steps", "former_phrase", "delete this 
 inventory_registry::submit! { since_0_10("steps", "wider_phrases", "delete this line; a question of the type `limit` can replace it") }
 inventory_registry::submit! { since_0_10("steps", "planned", "delete this line") }
 inventory_registry::submit! { since_0_10("inputs", "ahead_of", "delete this line, and give the later question `preview_from` and `agreed`") }
+inventory_registry::submit! { since_0_10("agreed", "ask_if", "add its opposite to the `when` of `agreed`") }
+inventory_registry::submit! { Retired { part: Part::ShownKey { of: "" }, ..since_0_10("", "branches", "write `say` in each condition") } }
 
 impl Retired {
     pub fn key(of: &str, name: &str) -> Option<&'static Self> {

@@ -216,7 +216,6 @@ impl<'a> NameChecker<'a, '_> {
 
                 self.check_condition(&agreed.unattended, &path.key("unattended"), &scope);
                 self.check_texts(&agreed.sha256, &path.key("sha256"), &scope);
-                self.check_condition(&agreed.ask_if, &path.key("ask_if"), &scope);
             }
             self.check_condition_texts(&input.when, &path.key("when"), &scope);
             match &input.kind {

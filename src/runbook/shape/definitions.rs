@@ -137,9 +137,9 @@ impl<'a> Walker<'a> {
     pub(super) fn insert_branches(&mut self, document: &mut Value) {
         if !self.definitions.branches.is_empty()
             && let Value::Object(keys) = document
-            && let Value::Array(all) = keys.entry("branches").or_insert(json!([]))
         {
-            all.append(&mut self.definitions.branches);
+            let all = std::mem::take(&mut self.definitions.branches);
+            keys.insert("branches".to_owned(), all.into());
         }
     }
 

@@ -79,13 +79,8 @@ impl State {
 
     /// True if an earlier decision does not answer the step after all. After going back, the engineer may want another answer.
     pub(crate) fn must_ask_again(&self, model: &Step) -> bool {
-        let context = RenderContext::local(self);
-        model.inputs.iter().any(|input| {
-            input.agreed.as_ref().is_some_and(|agreed| {
-                self.revisited.contains(&model.id)
-                    || agreed.ask_if.iter().any(|ask| context.is_true(ask))
-                    || self.agreed_command(input).is_none()
-            })
-        })
+        let mut agreed = model.inputs.iter().filter(|input| input.agreed.is_some());
+        agreed
+            .any(|input| self.revisited.contains(&model.id) || self.agreed_command(input).is_none())
     }
 }

@@ -52,7 +52,6 @@ const PARTS: &[(&str, &str)] = &[
         "An item of the checklist (`outline`, advanced)",
     ),
     ("RunbookClock", "A clock (`clocks`, advanced)"),
-    ("Branch", "A condition in words (`branches`, advanced)"),
     (
         "HostColumn",
         "A column of the hosts (`host_columns`, advanced)",

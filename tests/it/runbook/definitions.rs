@@ -153,16 +153,28 @@ fn an_outline_in_another_order_does_not_reorder_the_plan() {
 
 #[test]
 fn the_words_of_a_named_condition_are_a_branch_and_change_no_digest() {
-    let [worded, listed] = [
+    let [worded, bare] = [
         "conditions: { real: { say: it is real, mode: recovery } }",
-        "conditions: { real: { mode: recovery } }\nbranches: [{ when: real, say: it is real }]",
+        "conditions: { real: { mode: recovery } }",
     ]
     .map(|top| {
         let text = runbook(top, "when: real");
         let loaded = load_runbook("a", text.as_bytes()).unwrap();
         (plan_digest(text.as_bytes(), &loaded, None, None), loaded)
     });
-    assert_eq!(worded, listed);
+    assert_eq!(worded.0, bare.0);
+    assert_eq!(worded.1.branches[0].say, "it is real");
+    let listed = runbook(
+        "branches: [{ when: { mode: recovery }, say: it is real }]",
+        "",
+    );
+    let refusal = load_runbook("a", listed.as_bytes())
+        .unwrap_err()
+        .to_string();
+    assert!(
+        refusal.contains("write `say` in each condition"),
+        "{refusal}"
+    );
     let wrong = runbook(
         "conditions: { real: { say: [a], mode: recovery } }",
         "when: real",
