@@ -67,6 +67,18 @@ impl Retired {
         all.find(|retired| retired.name == name && retired.key_of().is_none())
     }
 
+    /// Finds one verb of a kind, which is retired under a name such as `files: exists`.
+    pub fn verb(kind: &str, fields: &Value) -> Option<&'static Self> {
+        let mut all = inventory_registry::iter::<Self>.into_iter();
+        all.find(|retired| {
+            let verb = retired
+                .name
+                .strip_prefix(kind)
+                .and_then(|rest| rest.strip_prefix(": "));
+            verb.is_some_and(|verb| fields.get(verb).is_some())
+        })
+    }
+
     fn key_of(&self) -> Option<&'static str> {
         match self.part {
             Part::Key { of } | Part::ShownKey { of } => Some(of),

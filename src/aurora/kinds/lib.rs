@@ -112,6 +112,7 @@ runbook::kind::register! { retired("writable", Part::Key { of: "restore_routes" 
 runbook::kind::register! { retired("elections", Part::Check, "use `verdict`, with `logs`") }
 runbook::kind::register! { retired("quorum", Part::Check, "use `verdict`, and give `log_begin` the quorum size and the register of a `log_group`") }
 runbook::kind::register! { retired("recovery_memory", Part::Check, "use `restore_routes`, with `replicas`") }
+runbook::kind::register! { retired("scheduler_dirs: usable", Part::Check, "use `can_start`, and `readable`") }
 runbook::kind::register! { retired("since", Part::Key { of: "master" }, "use `lost_tasks`") }
 runbook::kind::register! { retired("tasks", Part::Key { of: "ready" }, "use `staged`") }
 runbook::kind::register! { retired("log", Part::Key { of: "initialize_log" }, "use `new_log`") }

@@ -92,8 +92,10 @@ impl<'de> Deserialize<'de> for Kind {
         let (Some((name, fields)), None) = (entries.next(), entries.next()) else {
             return Err(D::Error::custom("expected exactly one kind"));
         };
-        let Some(kind_type) = catalog().by_name(&name) else {
-            let retired = Retired::kind(&name)
+        let verb = Retired::verb(&name, &fields);
+        let (Some(kind_type), None) = (catalog().by_name(&name), verb) else {
+            let retired = verb
+                .or_else(|| Retired::kind(&name))
                 .ok_or_else(|| D::Error::custom(format!("unknown kind `{name}`")))?;
             return Ok(Self {
                 kind_type: &catalog::RETIRED,

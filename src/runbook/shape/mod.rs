@@ -267,6 +267,12 @@ impl<'a> Walker<'a> {
                 (Some(schema), Some(Value::Null)) if keyword(schema, "mayBeBlank").is_some() => {
                     map.remove(key);
                 }
+                (Some(_), Some(fields))
+                    if takes_kind(schema)
+                        && self.accept(Retired::verb(key, fields), *key_place, &path) =>
+                {
+                    has_retired_kind = true;
+                }
                 (Some(schema), Some(value)) => self.walk(CheckedValue {
                     schema,
                     value,

@@ -31,7 +31,7 @@ impl Walker<'_> {
         self.accept(Retired::kind(name), place, map)
     }
 
-    fn accept(
+    pub(super) fn accept(
         &mut self,
         retired: Option<&'static Retired>,
         place: FilePosition,

@@ -176,11 +176,10 @@ fn the_scheduler_s_user_gets_new_directories_and_must_read_the_backup() {
     };
     assert_eq!(run("look"), format!("{log}\n{backups}\n"));
     assert_eq!(run("create").lines().count(), 3);
-    assert_eq!(["look", "create", "usable"].map(run), [""; 3]);
+    assert_eq!(["look", "create", "readable"].map(run), [""; 3]);
     fs::write(&file, "").unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
     std::os::unix::fs::chown(&backups, Some(0), Some(0)).unwrap();
-    assert_eq!(run("usable"), format!("{backups}\n{file}\n"));
     assert_eq!(run("readable"), format!("{file}\n"));
     fs::set_permissions(&backups, fs::Permissions::from_mode(0o700)).unwrap();
     assert_eq!(run("readable"), format!("{backups}\n{file}\n"));

@@ -197,3 +197,21 @@ fn an_author_is_told_the_line_and_what_replaces_it() {
     ];
     assert_eq!(problems.lines().collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn a_retired_verb_opens_from_a_journal_and_is_refused_in_a_runbook() {
+    let fields = serde_json::json!({ "log": "/log", "backups": "/backups", "user": "aurora" });
+    let stored = |verb: &str| -> runbook::kind::Kind {
+        serde_json::from_value(serde_json::json!({ "scheduler_dirs": { verb: fields } })).unwrap()
+    };
+    assert!(stored("readable").retired().is_none());
+    let usable = stored("usable");
+    assert_eq!(usable.retired().unwrap().name, "scheduler_dirs: usable");
+    let again = serde_json::from_value(serde_json::to_value(&usable).unwrap());
+    assert_eq!(usable, again.unwrap());
+    let yaml = format!(
+        "format: 1\nid: x\ntitle: X\nphases: [{{ title: P, steps: [{{ title: S, gates: [scheduler_dirs: {{ usable: {fields} }}] }}] }}]"
+    );
+    let refusal = runbook::load_runbook("x", yaml.as_bytes()).unwrap_err();
+    assert!(refusal.to_string().contains("use `can_start`"), "{refusal}");
+}

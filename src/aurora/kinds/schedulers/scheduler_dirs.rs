@@ -15,8 +15,6 @@ fields! {
         Look(Dirs),
         /// Create the missing ones for the user. Those that exist stay as they are.
         Create(Dirs),
-        /// Check: the user can write new backups, and read those that a restore would use.
-        Usable(Dirs),
         /// Check: the user can read the backups that a restore would use.
         Readable(Dirs),
     }
@@ -36,9 +34,9 @@ fields! {
         /// For `look`: the scheduler's service. With it, a log file counts as `none` if it is missing, or gets no line from the
         /// running scheduler. There is then the output `no_log_file`, and `wrong_log_file` says why.
         pub service: Option<Text> = default,
-        /// For `usable` and `readable`: the register of `backups`. The newest usable one of this host must be readable.
+        /// For `readable`: the register of `backups`. The newest usable one of this host must be readable.
         pub listed: Option<String> = default,
-        /// For `usable` and `readable`: another file that must be readable if this host has it.
+        /// For `readable`: another file that must be readable if this host has it.
         pub chosen: Option<Text> = default,
     }
 }
@@ -96,7 +94,6 @@ impl Spec for SchedulerDirs {
             Self::Create(_) => {
                 format!("create {log} and {backups} for {user}, if they are missing")
             }
-            Self::Usable(_) => format!("{user} can read and write backups in {backups}"),
             Self::Readable(_) => format!("{user} can read the backups in {backups}"),
         }
     }
@@ -109,8 +106,7 @@ impl SchedulerDirs {
     }
 
     fn dirs(&self) -> &Dirs {
-        let (Self::Look(dirs) | Self::Create(dirs) | Self::Usable(dirs) | Self::Readable(dirs)) =
-            self;
+        let (Self::Look(dirs) | Self::Create(dirs) | Self::Readable(dirs)) = self;
         dirs
     }
 
@@ -150,7 +146,6 @@ impl ActionImpl for SchedulerDirs {
             context,
             match self {
                 Self::Look(_) => "look",
-                Self::Usable(_) => "usable",
                 Self::Readable(_) => "readable",
                 Self::Create(_) => return not_a_check(),
             },
@@ -164,25 +159,16 @@ impl ActionImpl for SchedulerDirs {
                 .map(|path| quoted(path))
                 .joined(" "),
         );
-        let verb = match self {
-            Self::Readable(_) => "read",
-            Self::Usable(Dirs {
-                listed: None,
-                chosen: None,
-                ..
-            }) => "write",
-            _ => "read and write",
-        };
         Ok(match (self, &ran.end) {
             (Self::Look(dirs), ProgramEnd::Exited(0)) => {
                 report_missing(context, dirs, paths).await?
             }
             (_, ProgramEnd::Exited(0)) if paths.is_empty() => {
-                Report::passes(format!("{user} can {verb} backups"))
+                Report::passes(format!("{user} can read backups"))
             }
             (_, ProgramEnd::Exited(0)) => {
                 let repair = format!("sudo chown {user} {paths} && sudo chmod u+rwX {paths}");
-                Report::fails(format!("{user} cannot {verb} backups. Run there: {repair}"))
+                Report::fails(format!("{user} cannot read backups. Run there: {repair}"))
                     .with_cause(Cause::PermissionDenied)
             }
             (_, ProgramEnd::Exited(UNTESTED)) => Report::passes(format!(

@@ -55,10 +55,9 @@ start)
         done
         exit 0' sh "$log" "$backups" "$@"
     ;;
-usable | readable)
+readable)
     as_user true || exit 3
-    if [ "$mode" = usable ]; then right=-w; else right=-x; fi
-    if [ -e "$backups" ] && ! as_user test "$right" "$backups/."; then printf '%s\n' "$backups"; fi
+    if [ -e "$backups" ] && ! as_user test -x "$backups/."; then printf '%s\n' "$backups"; fi
     for file; do
         if [ -e "$file" ] && ! as_user test -r "$file"; then printf '%s\n' "$file"; fi
     done
