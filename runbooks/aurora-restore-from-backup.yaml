@@ -294,13 +294,6 @@ defaults:
     user: "{{ cluster.scheduler_user }}"
     version: "{{ cluster.version }}"
     isolated: "{{ cluster.prepared_master_address }}"
-  chosen_plan:
-    plans: plans
-    backups: early
-    replicas: replicas
-    master: "{{ cluster.master_url }}"
-    max_age: "{{ inputs.max_backup_age }}"
-    frameworks: frameworks
   config_management: { among: schedulers }
   firewall: { port: "{{ host.http_at }}", block: { peers_var: http_at } }
   first_start: { log_var: log_file, url_var: api_url }
@@ -330,7 +323,7 @@ defaults:
   log_path: { path: "{{ host.log_dir }}", service: scheduler, url: "{{ host.api_url }}" }
   master: { url: "{{ cluster.master_url }}", among: schedulers, url_var: api_url }
   new_log: { among: schedulers, path: "{{ host.log_dir }}", user: "{{ cluster.scheduler_user }}", from: [direct, rebuilt] }
-  newest_backup: { frameworks: frameworks }
+  newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", frameworks: frameworks }
   no_new_facts: { master: "{{ cluster.master_url }}" }
   other_restore:
     among: schedulers
@@ -341,6 +334,17 @@ defaults:
     backups: found
     frameworks: frameworks
   outcome: { frameworks: frameworks, schedulers: "{{ hosts.schedulers.api_url }}" }
+  plans:
+    service: scheduler
+    frameworks: frameworks
+    plans: plans
+    backups: early
+    record:
+      replicas: replicas
+      master: "{{ cluster.master_url }}"
+      max_age: "{{ inputs.max_backup_age }}"
+      route: "{{ inputs.route }}"
+      kept: "{{ inputs.keep_log }}"
   port: { reachable: { url: "{{ host.api_url }}", at: "{{ host.http_at }}" } }
   process: { running: { service: scheduler, locks: "{{ host.log_dir }}" } }
   rebuilt_log: { backups: early, frameworks: frameworks }

@@ -151,6 +151,7 @@ steps:
     - master: { frameworks: frameworks }
       when: { say: the master has several frameworks of Aurora, text: "{{ outputs.frameworks.several }}", is: ["yes"] }
       register: before
+    - { newest_backup: { replicas: replicas }, register: newest }
 
 - id: judge
   title: Diagnose the log
@@ -244,64 +245,20 @@ steps:
     - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: dirs }
     - { scheduler_dirs: { readable: { listed: early } }, may_fail: true, register: access }
 
-- id: compare-routes
-  title: Compare the routes
-  why: If only the direct route can work, Firstlight recommends it, unless Puppet or a similar tool could start a scheduler.
-  expect: Both routes pass their checks.
-  by_hand: Take the official route, unless the flags cannot be edited or the API refuses you.
-  danger: reads
-  timeout: 120s
-  warning: "{{ outputs.routes.official_lacks }}"
-  reminder: "{{ outputs.routes.no_log_file }}"
-  do:
-    - { config_management: {}, register: tools }
-    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
-      may_fail: true
-      register: accepted
-    - { can_start: { only_notes: true }, may_fail: true, register: could_start }
-    - restore_routes:
-        official: official_steps
-        direct: direct_steps
-        login: login
-        dirs: dirs
-        inventory: [running_fits, file_fits]
-        shared: [accepted, master_fits, port]
-        readable: access
-        starts: could_start
-        paths: paths
-        replicas: replicas
-        management: tools
-        backups: early
-        service: scheduler
-      register: routes
-
-- include: rare/the-inventory-is-wrong.yaml
-  when: { say: the flags contradict the inventory, text: "{{ outputs.routes.inventory_differs }}", known: true }
-
-- id: backup-age
-  title: Compare the newest backup with your limit
-  why: A restore kills every task that was started after the backup. No scheduler has been stopped yet.
-  expect: The newest usable backup is younger than {{ inputs.max_backup_age }}. If it is not, the next page says so.
-  by_hand: Compare the time of the newest backup with {{ inputs.max_backup_age }}.
-  danger: reads
-  may_skip: true
-  # `compare-routes` has its own warning.
-  warning: "{{ outputs.routes.wrong_log_file }}"
-  do:
-    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}" }
-      register: newest
-
 - include: rare/memory-is-short.yaml
-  when: { say: the memory may not be enough, text: "{{ outputs.routes.little_memory }}", known: true }
+  when: { say: the memory may not be enough, text: "{{ outputs.newest.little_memory }}", known: true }
 
 - id: early-replay
   title: Compare the ways to recover
   why: >-
     A damaged log usually still has changes from after the backup. Firstlight builds every state that the files allow, and
-    compares it with the running tasks.
-  expect: Each plan with the tasks that it kills, and the jobs, releases, quotas and cron jobs that it loses.
-  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
-  when: { not: wants_earlier_state }
+    compares it with the running tasks. If the log is good, it saves the recent changes before Aurora truncates them.
+  expect: >-
+    Each plan with the tasks that it kills, and the jobs, releases, quotas and cron jobs that it loses. With a good log,
+    the changes that can be undone.
+  by_hand: |-
+    firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
+    firstlight log dump LOG_COPY   # the recent changes
   danger: reads
   may_skip: true
   timeout: 30min
@@ -310,18 +267,44 @@ steps:
       when: seems_recoverable
       register: early_log
     - recovery_plans: { backups: early, replicas: replicas, newest: newest, rebuilt: early_log }
+      when: { not: wants_earlier_state }
+      register: plans
+    - recovery_plans: { backups: early, replicas: replicas, newest: newest, undo: true }
+      when: wants_earlier_state
       register: plans
   watch: { no_new_facts: { since: plans }, when: { text: "{{ outputs.plans.master_lists }}", is: ["no"] }, until: decide }
 
-- id: recent-changes
-  title: List the recent changes
-  why: The log is good, so only a mistake calls for a restore. Firstlight saves the entries before Aurora truncates them.
-  expect: The changes that can be undone, and what the newest backup would lose.
-  by_hand: firstlight log dump LOG_COPY
-  when: wants_earlier_state
+- id: compare-routes
+  title: Compare the routes, and list the plans
+  why: If only the direct route can work, Firstlight recommends it, unless Puppet or a similar tool could start a scheduler.
+  expect: Both routes pass their checks.
+  by_hand: Take the official route, unless the flags cannot be edited or the API refuses you.
   danger: reads
-  may_skip: true
-  timeout: 30min
+  timeout: 120s
+  warning: "{{ outputs.options.warning }}"
+  reminder: "{{ outputs.options.no_log_file }}"
   do:
-    - recovery_plans: { backups: early, replicas: replicas, newest: newest, undo: true }
-      register: plans
+    - { config_management: {}, register: tools }
+    - { newest_backup: { master: "{{ cluster.master_url }}" }, may_fail: true, register: accepted }
+    - { can_start: { only_notes: true }, may_fail: true, register: could_start }
+    - plans:
+        offer:
+          verdict: verdict
+          newest: newest
+          mode: "{{ session.mode }}"
+          practice: "{{ session.practice }}"
+          limit: "{{ inputs.kills_at_most }}"
+          official: official_steps
+          direct: direct_steps
+          login: login
+          dirs: dirs
+          inventory: [running_fits, file_fits]
+          shared: [accepted, master_fits, port]
+          readable: access
+          starts: could_start
+          paths: paths
+          management: tools
+      register: options
+
+- include: rare/the-inventory-is-wrong.yaml
+  when: { say: the flags contradict the inventory, text: "{{ outputs.options.inventory_differs }}", known: true }

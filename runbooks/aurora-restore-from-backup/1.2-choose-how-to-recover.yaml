@@ -3,19 +3,7 @@
 # The engineer chooses once, here. After the stop, Firstlight compares again, and asks only if the result differs.
 
 conditions:
-  is_practice: { text: "{{ session.practice }}", is: ["yes"] }
-  no_host_is_back: { text: "{{ session.back }}", is: [none] }
-  seems_lost: { say: the log is lost, text: "{{ outputs.verdict.decision }}", is: [reinitialize] }
-  many_are_orphaned: { text: "{{ outputs.frameworks.orphaned }}", is: [many, most] }
-  plan_saves_orphans:
-    all:
-      - { text: "{{ outputs.frameworks.orphaned }}", is: [most] }
-      - { text: "{{ outputs.plans.first.orphans }}", less_than: "{{ outputs.frameworks.orphans }}" }
-  backup_is_first: { text: "{{ outputs.plans.first.way }}", is: [backup] }
-  has_replay: { any: [{ text: "{{ outputs.plans.replay.costs }}", known: true }, { text: "{{ outputs.plans.first.way }}", is: [replay] }] }
-  has_best_plan: { not: { text: "{{ outputs.plans.best }}", is: [none] } }
-  most_were_killed: { text: "{{ outputs.plans.damage }}", known: true }
-  direct_is_recommended: { all: [{ mode: recovery }, { text: "{{ outputs.routes.recommended }}", known: true }] }
+  a_host_is_back: { not: { text: "{{ session.back }}", is: [none] } }
 
 steps:
 - id: decide
@@ -44,10 +32,10 @@ steps:
     costs: |-
       {{ outputs.verdict.start_error }}
       {{ outputs.verdict.orphans }}
-      {{ outputs.routes.other_log }}
+      {{ outputs.options.other_log }}
       {{ outputs.plans.beyond_reach }}
       {{ outputs.plans.warning }}
-      {{ outputs.routes.obstacle }}
+      {{ outputs.options.obstacle }}
     table: { from: verdict, list: replicas, show: [host, log, holds] }
     evidence:
       - { step: running-tasks, as: tasks }
@@ -57,107 +45,48 @@ steps:
       - { step: compare-routes, as: routes }
   danger: reads
   confirm: key
-  warning: "{{ outputs.routes.other_log }}"
+  warning: "{{ outputs.options.other_log }}"
   inputs:
     - id: course
       title: What do you want to do?
       help: If an excluded host comes back while this question is open, Firstlight offers “look again”.
       type: choice
+      # It has the plans that are possible, with their costs, and recommends one answer or none.
+      from: options
+      list: plans
       columns: [kills, other costs]
       choices:
         - choice: wait
           shown: wait for {{ session.left_out }}
           means: may save every task, if you can bring it back
-          when: { all: [a_host_is_excluded, no_host_is_back, { not: { text: "{{ outputs.verdict.elsewhere }}", is: [""] } }] }
+          when: { all: [a_host_is_excluded, { not: a_host_is_back }, { not: { text: "{{ outputs.verdict.elsewhere }}", is: [""] } }] }
           waits: true
         - choice: look again
           means: "{{ session.back }} is back: include it, and check all logs again"
-          when: { not: no_host_is_back }
-          advised: { not: no_host_is_back }
+          when: a_host_is_back
+          advised: a_host_is_back
           takes_in: true
-        - choice: restore
-          shown: "{{ outputs.plans.first.title }}"
-          because: "{{ outputs.plans.why_best }}"
-          means: "{{ outputs.plans.first.what }}: {{ outputs.plans.first.costs }}"
-          cells: ["{{ outputs.plans.first.row.kills }}", "{{ outputs.plans.first.row.also }}"]
-          does: "{{ outputs.plans.first.does }}"
-          details: "{{ outputs.plans.first.details }}"
-          # A person sees which plan this is. An answers file has to name one that is not the best.
-          when: { say: a plan is recommended, any: [{ not: has_limit }, has_best_plan] }
-          # A dead host may still have what the others lost: only the engineer can weigh that.
-          advised:
-            all:
-              - has_best_plan
-              - { text: "{{ outputs.verdict.elsewhere }}", is: [""] }
-              - no_host_is_back
-              - any: [{ not: many_are_orphaned }, plan_saves_orphans]
-              - any:
-                  - plan_saves_orphans
-                  - seems_recoverable
-                  - seems_lost
-                  - all: [trains_on_healthy_log, is_practice, { text: "{{ outputs.plans.first.loses_nothing }}", is: ["yes"] }]
-        - choice: adopt
-          shown: "{{ outputs.plans.adopt.title }}"
-          means: "{{ outputs.plans.adopt.costs }}; risk: guesses the config of new tasks"
-          cells: ["{{ outputs.plans.adopt.row.kills }}", "{{ outputs.plans.adopt.row.also }}"]
-          does: "{{ outputs.plans.adopt.does }}"
-          details: "{{ outputs.plans.adopt.details }}"
-          when: { text: "{{ outputs.plans.adopt.costs }}", known: true }
-        - choice: log
-          shown: the log as it is
-          means: "{{ outputs.plans.log.costs }}"
-          cells: ["{{ outputs.plans.log.row.kills }}", "{{ outputs.plans.log.row.also }}"]
-          does: "{{ outputs.plans.log.does }}"
-          details: "{{ outputs.plans.log.details }}"
-          when: { any: [{ text: "{{ outputs.plans.log.costs }}", known: true }, log_is_first] }
-          hidden: log_is_first
-        - choice: backup
-          shown: the backup alone
-          means: "{{ outputs.plans.backup.costs }}"
-          cells: ["{{ outputs.plans.backup.row.kills }}", "{{ outputs.plans.backup.row.also }}"]
-          does: "{{ outputs.plans.backup.does }}"
-          details: "{{ outputs.plans.backup.details }}"
-          when: { any: [{ text: "{{ outputs.plans.backup.costs }}", known: true }, backup_is_first] }
-          hidden: backup_is_first
-        - choice: undo a mistake
-          means: "{{ outputs.plans.offer }}"
-          cells: ["{{ outputs.plans.undo.row.kills }}", "{{ outputs.plans.undo.row.also }}; undoes “{{ outputs.plans.mistake.change }}”"]
-          does: "{{ outputs.plans.undo.does }}"
-          details: "{{ outputs.plans.undo.details }}"
-          when: { text: "{{ outputs.plans.offer }}", known: true }
-        - choice: before the kills
-          means: "{{ outputs.plans.before_kills.what }}; no later changes"
-          cells: ["{{ outputs.plans.earlier.row.kills }}", "{{ outputs.plans.earlier.row.also }}; {{ outputs.plans.before_kills.what }}"]
-          does: "{{ outputs.plans.earlier.does }}"
-          details: "{{ outputs.plans.earlier.details }}"
-          when: { text: "{{ outputs.plans.before_kills.path }}", known: true }
-        - choice: another backup
-          means: shows the list; no later changes
-          when: { text: "{{ outputs.newest.usable }}", is: ["yes"] }
-        - choice: do not restore
-          shown: end without changes
-          means: leaves the cluster as it is
-          because: "no restore is needed; {{ outputs.verdict.advice }}"
-          advised: { all: [wants_earlier_state, no_host_is_back, { not: many_are_orphaned }, { not: most_were_killed }] }
-        - choice: simulate
-          shown: simulate a lost log
-          means: an exercise; changes nothing
-          when: { mode: training }
-          advised: { all: [has_good_quorum, { not: is_practice }, no_host_is_back] }
-        # For a person it is the first plan, or one that the log itself makes needless.
-        - { choice: replay, shown: the backup with later changes, when: has_replay, hidden: has_replay }
+        - { choice: restore, means: the plan that keeps the most without guessing }
+        - { choice: adopt, means: "a backup, and the running tasks that it lacks, with a guessed configuration" }
+        - { choice: log, shown: the log as it is }
+        - { choice: backup, shown: the backup alone }
+        - { choice: replay, shown: the backup with later changes }
+        - { choice: undo a mistake, means: the state just before a change in the log }
+        - { choice: before the kills, means: the last backup from before most tasks were killed }
+        - { choice: another backup, means: shows the list; no later changes }
+        - { choice: do not restore, shown: end without changes, means: leaves the cluster as it is }
+        - { choice: simulate, shown: simulate a lost log, means: an exercise; changes nothing, when: { mode: training } }
       default: restore
     - id: route
-      title: backup route
-      help: How a backup is restored. A recovered log is always written directly.
+      title: how to restore
+      help: The route by which a backup is restored. A recovered log is always written directly.
       type: choice
       switch: true
+      from: options
+      list: routes
       choices:
-        - { choice: official, means: "{{ outputs.routes.official }}" }
-        - choice: direct
-          means: "{{ outputs.routes.direct }}"
-          when: { not: { text: "{{ outputs.routes.too_large }}", known: true } }
-          advised: direct_is_recommended
+        - { choice: official, means: Aurora's own procedure }
+        - { choice: direct, means: writes the backup into the logs }
       default: official
   ends:
     when: { text: "{{ inputs.course }}", is: [do not restore] }
@@ -165,6 +94,30 @@ steps:
 
 - include: rare/a-simulation.yaml
   when: { say: you chose a simulation, all: [{ mode: training }, { text: "{{ inputs.course }}", is: [simulate] }] }
+
+# A training is the only session that may keep its log.
+- id: keep-or-anew
+  title: Keep the replicated log?
+  why: >-
+    The log is healthy. Keeping it is quicker; with a new one you practise the whole procedure. Either way, Firstlight
+    adds the log's later changes to the newest backup.
+  expect: The old log stays where it is, or is renamed and kept.
+  by_hand: Decide.
+  when: trains_on_healthy_log
+  unless: chose_direct_route
+  decision:
+    headline: The log is healthy. Keep it, or practise with a new one?
+    means: Either way, the first plan has the leader write a new backup now, and adds the changes up to the stop.
+  danger: reads
+  confirm: key
+  inputs:
+    - id: keep_log
+      title: Keep the replicated log as it is?
+      type: choice
+      choices:
+        - { choice: "yes", means: restores the backup into this log, advised: { mode: training } }
+        - { choice: "no", means: "renames and keeps it, and initializes a new one, as after a loss" }
+      default: "no"
 
 - id: named-backup
   title: Find the backup that the answers file names
@@ -188,7 +141,7 @@ steps:
       only_fit: true
       optional: true
   do:
-    - { chosen_plan: { backup: "{{ inputs.named_backup.sha256 }}" }, when: names_backup, register: plan }
+    - { plans: { record: { backup: "{{ inputs.named_backup.sha256 }}" } }, when: names_backup, register: plan }
 
 - id: backup-accepted
   title: Check that the master accepts a backup
@@ -206,7 +159,7 @@ steps:
   may_skip: true
   timeout: 120s
   do:
-    - newest_backup: { backups: early, max_age: "{{ inputs.max_backup_age }}", master: "{{ cluster.master_url }}" }
+    - newest_backup: { master: "{{ cluster.master_url }}" }
 
 - include: rare/an-earlier-state.yaml
   unless: names_backup
@@ -219,9 +172,9 @@ steps:
   when: { say: you chose a listed plan, text: "{{ inputs.course }}", is: [restore, adopt, log, replay, backup] }
   unless: names_backup
   danger: reads
-  warning: "{{ outputs.routes.obstacle }}"
+  warning: "{{ outputs.options.obstacle }}"
   do:
-    - { chosen_plan: { plan: "{{ inputs.course }}" }, register: plan }
+    - { plans: { record: { plan: "{{ inputs.course }}" } }, register: plan }
 
 - include: rare/a-new-host.yaml
-  when: { say: a host lacks the directories, text: "{{ outputs.routes.new_hosts }}", known: true }
+  when: { say: a host lacks the directories, text: "{{ outputs.options.new_hosts }}", known: true }

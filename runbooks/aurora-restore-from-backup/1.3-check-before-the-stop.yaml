@@ -36,6 +36,7 @@ steps:
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers
   danger: reads
+  warning: "{{ outputs.plan.risk }}"
   gates:
     - possible: { plan: { route: official, plan_at_rest: restore }, steps: [start-normal] }
       say: each host has what the later steps need
@@ -197,25 +198,3 @@ steps:
 
 - include: rare/a-training.yaml
   when: trains_on_healthy_log
-
-- id: write-risks
-  title: Look for risks of writing the log
-  why: A scheduler that starts among old and new logs can kill every task.
-  expect: The service manager can block starts. Otherwise the page of the stop warns you.
-  by_hand: Tell your colleagues to start no scheduler.
-  when: { any: [chose_direct_route, chose_log] }
-  danger: reads
-  warning: "{{ outputs.risks.warning }}"
-  do:
-    - { write_risks: { service: scheduler, route: "{{ inputs.route }}" }, register: risks }
-
-- id: empty-risks
-  title: Look for risks of an empty log
-  why: A scheduler that starts with an empty log and its usual flags orphans every task.
-  expect: This service manager cannot prevent that, so the page of the stop warns you.
-  by_hand: Tell your colleagues to start no scheduler.
-  when: { all: [chose_official_route, lifts_block] }
-  danger: reads
-  warning: "{{ outputs.risks.warning }}"
-  do:
-    - { write_risks: { service: scheduler, route: official, empty: true }, register: risks }

@@ -41,9 +41,10 @@ steps:
     proof:
       - { step: way-is-open, as: Ready for the later steps }
     costs: |-
+      {{ outputs.plan.risk }}
       {{ outputs.starts.warning }}
       {{ outputs.unlisted.warning }}
-      {{ outputs.routes.wrong_log_file }}
+      {{ outputs.options.wrong_log_file }}
       {{ outputs.plan.also_lost }}
       {{ outputs.plan.stays_dead }}
     evidence:
@@ -51,8 +52,6 @@ steps:
       - { step: named-backup, as: plan }
       - { step: other-backup, as: plan }
       - { step: choose-moment, as: plan }
-      - { step: write-risks, as: route }
-      - { step: empty-risks, as: route }
       - { step: pause-management, as: tools }
   if_reverted: "{{ outputs.management.if_reverted }}"
   danger: changes

@@ -1,21 +1,16 @@
 # Restore: prepare the backup.
 #
-# Aurora's page: find the backup. Firstlight also adds the old log's later changes to it, in one of the two `replay`
-# steps, and shows what it kills. No host is changed.
+# Aurora's page: find the backup. Firstlight also adds the old log's later changes to it, and shows what it kills.
+# No host is changed.
 
 conditions:
   log_is_lost: { say: the stopped log is lost, text: "{{ outputs.final.decision }}", is: [reinitialize] }
+  goes_back: { say: you want an earlier state of a good log, all: [{ not: log_is_lost }, wants_earlier_state] }
   # If the plan would now begin with another file, a person is asked again. An answers file has its limit.
   plan_stands:
     all:
       - { text: "{{ outputs.replayed.stands }}", is: ["yes"] }
       - any: [has_limit, { not: { text: "{{ outputs.replayed.other_base }}", known: true } }]
-
-checks:
-  new_backup_is_here:
-    - files: { exists: { path: "{{ outputs.replayed.file }}" } }
-      say: the new backup is on this machine
-      when: { say: the replay has made a backup, not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
 steps:
 - id: list-backups
@@ -70,24 +65,6 @@ steps:
   route: official
   when: { say: someone else has restored a backup, text: "{{ outputs.other.found }}", is: ["yes"] }
 
-- id: replay-earlier
-  title: Make the backup of the earlier state
-  why: The log can be read, and has the changes since the backup. Firstlight adds those that the plan keeps.
-  expect: One more backup to choose, on this machine, with a list of its repairs. The other backups stay as they are.
-  by_hand: firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
-  when: { all: [{ say: the stopped log is not lost, not: log_is_lost }, wants_earlier_state] }
-  danger: reads
-  may_skip: true
-  timeout: 30min
-  do:
-    - recovery_plans:
-        { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}",
-          undo: true }
-      register: replayed
-  again_from: choose-backup
-  holds_until: choose-backup
-  checks: [new_backup_is_here]
-
 - id: replay
   title: Make the backup of the chosen plan
   why: The old logs may still have changes from after the backup. Firstlight adds those that the plan keeps, so that fewer tasks die.
@@ -97,7 +74,6 @@ steps:
     # Optional, and recommended: it kills fewer tasks. Copy the renamed logs to one machine.
     # Name the result scheduler-backup-SOMETHING, and choose it in the next step.
     firstlight backup replay BACKUP --log LOG_COPY --cluster {{ cluster.name }} --to NEW_BACKUP
-  when: { any: [log_is_lost, { not: wants_earlier_state }] }
   danger: reads
   confirm: key
   with: [move-aside, stop-schedulers]
@@ -118,10 +94,19 @@ steps:
     - recovery_plans:
         { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}",
           adopt: "{{ inputs.adopt_jobs }}" }
+      when: { not: goes_back }
+      register: replayed
+    - recovery_plans:
+        { backups: found, replicas: stopped, chosen: plan, save: true, pause: "{{ inputs.pause_updates }}", back: "{{ session.back }}",
+          undo: true }
+      when: goes_back
       register: replayed
   again_from: choose-backup
   holds_until: choose-backup
-  checks: [new_backup_is_here]
+  gates:
+    - files: { exists: { path: "{{ outputs.replayed.file }}" } }
+      say: the new backup is on this machine
+      when: { say: the replay has made a backup, not: { text: "{{ outputs.replayed.file }}", is: [none] } }
 
 - id: choose-backup
   title: Choose the backup

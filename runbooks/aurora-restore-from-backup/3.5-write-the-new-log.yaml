@@ -183,7 +183,7 @@
   by_hand: "firstlight log inspect DIRECTORY…   # copies of all log directories"
   on: schedulers
   danger: reads
-  reminder: "{{ outputs.routes.official_lacks }}"
+  reminder: "{{ outputs.options.official_lacks }}"
   timeout: 300s
   do:
     - replica: {}

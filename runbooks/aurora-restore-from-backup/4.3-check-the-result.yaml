@@ -6,7 +6,7 @@ conditions:
     all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }]
   cannot_back_up:
     say: Firstlight cannot have a backup written
-    all: [{ any: [chose_direct_route, keeps_recovered_log] }, { text: "{{ outputs.routes.no_login }}", known: true }]
+    all: [{ any: [chose_direct_route, keeps_recovered_log] }, { text: "{{ outputs.options.no_login }}", known: true }]
   can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
   has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
 

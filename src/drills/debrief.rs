@@ -493,7 +493,7 @@ impl DebriefBuilder<'_> {
             let has_advice = context
                 .offered_choices(input)
                 .iter()
-                .any(|choice| choice.advised.is_some());
+                .any(|choice| choice.may_be_advised());
             // A procedure of the user may recommend no answer.
             is_diagnosis |= (has_advice || is_own) && model.decision.is_some();
             // Firstlight does not know the complaint.

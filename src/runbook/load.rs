@@ -4,7 +4,7 @@
 //! values (here), names (`names`). All problems are reported together, in the order of the file. If a value was
 //! repaired so that the checks could continue, it is reported only once. This code reads no files and knows no hosts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -46,8 +46,8 @@ const INPUT_KEYS: [(&str, &[&str], bool); 12] = [
     ("drop_excluded", &["pick"], false),
     ("preview_from", &["pick"], false),
     ("choices", &["choice"], true),
-    ("from", &["pick", "rows"], true),
-    ("list", &["pick"], true),
+    ("from", &["pick", "rows", "choice"], true),
+    ("list", &["pick", "choice"], true),
     ("value", &["pick"], true),
     ("show", &["pick"], false),
     ("table", &["rows"], true),
@@ -375,11 +375,19 @@ impl Checker<'_> {
         let mut inputs = root.list("inputs", &runbook.inputs);
         for (path, step) in names::steps_with_paths(runbook) {
             inputs.extend(path.list("inputs", &step.inputs));
-            let mut registers = path.list("do", step.actions.iter().map(|action| &action.register));
-            registers.extend(path.list("gates", step.gates.iter().map(|gate| &gate.register)));
-            let registers = (registers.iter()).filter_map(|(path, register)| {
-                Some((path.key("register"), register.as_ref()?.as_str()))
+            // Actions with conditions are alternatives, and can share a register.
+            let mut of_alternatives = BTreeSet::new();
+            let of_actions = step.actions.iter().map(|action| {
+                let register = action.register.as_ref()?;
+                (action.when.is_none() || of_alternatives.insert(register)).then_some(register)
             });
+            let mut registers = path.list("do", of_actions);
+            registers.extend(path.list(
+                "gates",
+                step.gates.iter().map(|gate| gate.register.as_ref()),
+            ));
+            let registers = (registers.iter())
+                .filter_map(|(path, register)| Some((path.key("register"), (*register)?.as_str())));
             self.require_unique("register of this step", registers);
         }
         self.require_unique_by("input", &inputs, |input| input.id.as_str());
@@ -440,7 +448,12 @@ impl Checker<'_> {
             .value_at(&path.key("type"))
             .cloned()
             .unwrap_or_default();
+        let is_plain_choice =
+            written == "choice" && !self.has_key(path, "from") && !self.has_key(path, "list");
         for (key, types, needed) in INPUT_KEYS {
+            if is_plain_choice && ["from", "list"].contains(&key) {
+                continue;
+            }
             let belongs = types.iter().any(|name| written == *name);
             // A line is its own value.
             let has_members = self
@@ -478,9 +491,6 @@ impl Checker<'_> {
                 self.require_literal(&choice.value, &path.key("choice"));
             }
             self.check_when(choice.when.as_ref(), &path);
-            if let Some(hidden) = &choice.hidden {
-                self.check_condition(hidden, &path.key("hidden"));
-            }
             if let Some(advised) = &choice.advised {
                 self.check_condition(advised, &path.key("advised"));
             }

@@ -455,7 +455,7 @@ pub struct Action {
     #[serde(flatten)]
     #[schemars(skip)]
     pub kind: Kind,
-    /// The name under which later steps find its outputs.
+    /// The name under which later steps find its outputs. Actions of one step can share it if each has a `when`.
     pub register: Option<Register>,
     /// Skipped unless this is true.
     pub when: Option<Condition>,
@@ -699,8 +699,6 @@ pub struct Choice {
     pub details: Option<Text>,
     /// Not offered unless this is true.
     pub when: Option<Condition>,
-    /// If this is true, no list shows it, but an answers file can still name it.
-    pub hidden: Option<Condition>,
     /// Recommended if this is true. The first recommended answer is selected, and used if the engineer continues.
     /// An answers file that leaves the question open takes it, too.
     pub advised: Option<Condition>,
@@ -713,6 +711,16 @@ pub struct Choice {
     /// the first step that they missed.
     #[serde(default)]
     pub takes_in: bool,
+    /// The `from` and the `list` of its question, unless it `waits` or `takes_in`.
+    #[serde(skip)]
+    pub found_in: Option<(Register, String)>,
+}
+
+impl Choice {
+    /// True if a condition or an earlier step can recommend it.
+    pub fn may_be_advised(&self) -> bool {
+        self.advised.is_some() || self.found_in.is_some()
+    }
 }
 
 /// The answer to a [`InputKind::Limit`] that allows everything.

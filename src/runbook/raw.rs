@@ -148,11 +148,12 @@ pub(crate) struct InputKeys {
     pattern: Option<String>,
     /// For `choice`: the answers.
     choices: Option<Vec<ChoiceForm>>,
-    /// For `pick` and `rows`: the register.
+    /// For `pick` and `rows`: the register. For `choice`: a register whose `list` says which answers are offered, in
+    /// which words, and which one is recommended.
     from: Option<Register>,
     /// For `pick`: a second register with such a list. An entry whose member `advised` is true is selected first.
     also_from: Option<Register>,
-    /// For `pick`: the output that is the list.
+    /// For `pick` and `choice`: the output that is the list.
     list: Option<String>,
     /// For `pick`: the member that identifies an entry. With `list: lines`, leave it out: each line is an entry.
     value: Option<String>,
@@ -186,19 +187,27 @@ enum ChoiceForm {
 
 impl From<InputKeys> for InputKind {
     fn from(keys: InputKeys) -> Self {
-        let deserializer = keys.from.unwrap_or_default();
+        let found_in = keys.from.clone().zip(keys.list.clone());
+        let from = keys.from.unwrap_or_default();
         let value = keys.value.unwrap_or_else(|| "line".to_owned());
         match keys.r#type {
             InputType::Text => Self::Text(keys.pattern.map(AnswerPattern)),
             InputType::Choice => {
-                let choices = keys.choices.into_iter().flatten().map(|form| match form {
-                    ChoiceForm::Word(word) => word.as_str().into(),
-                    ChoiceForm::Whole(choice) => *choice,
+                let choices = keys.choices.into_iter().flatten().map(|form| {
+                    let mut choice = match form {
+                        ChoiceForm::Word(word) => word.as_str().into(),
+                        ChoiceForm::Whole(choice) => *choice,
+                    };
+                    // These two are about the session's hosts, which change while the question is open.
+                    if !choice.waits && !choice.takes_in {
+                        choice.found_in.clone_from(&found_in);
+                    }
+                    choice
                 });
                 Self::Choice(choices.collect())
             }
             InputType::Pick => Self::Pick {
-                from: deserializer,
+                from,
                 also_from: keys.also_from,
                 list: keys.list.unwrap_or_default(),
                 show: keys.show.unwrap_or_else(|| vec![value.clone()]),
@@ -208,7 +217,7 @@ impl From<InputKeys> for InputKind {
                 preview_from: keys.preview_from,
             },
             InputType::Rows => Self::Rows {
-                from: deserializer,
+                from,
                 table: keys.table.unwrap_or_default(),
             },
             InputType::Duration => Self::Duration,

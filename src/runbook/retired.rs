@@ -55,6 +55,7 @@ inventory_registry::submit! { since_0_10("steps", "planned", "delete this line")
 inventory_registry::submit! { since_0_10("inputs", "ahead_of", "delete this line, and give the later question `preview_from` and `agreed`") }
 inventory_registry::submit! { since_0_10("agreed", "ask_if", "add its opposite to the `when` of `agreed`") }
 inventory_registry::submit! { Retired { part: Part::ShownKey { of: "" }, ..since_0_10("", "branches", "write `say` in each condition") } }
+inventory_registry::submit! { Retired { part: Part::ShownKey { of: "choices" }, ..since_0_10("", "hidden", "delete this line, or give the question a `list` whose entry is `unlisted`") } }
 
 impl Retired {
     pub fn key(of: &str, name: &str) -> Option<&'static Self> {

@@ -26,6 +26,6 @@ typed! {
     actions::kinds => Command Service Firewall Files Edit Http Zookeeper Wait Process Port OneOf Tally Possible Undo ConfigManagement;
     aurora_kinds => Flags Isolation LogLines StartLog Aurora AuroraLogin Vars Serverset Leader Replica Backups Backup Master Verdict
         Leadership LogGroup LogBegin RebuiltLog LogFits OtherRestore InitializeLog EmptyLog Impact Outcome LostTasks Sweep UnknownTasks NewestBackup
-        RecoveryPlans ChosenPlan NoNewFacts KillLimit ServingLeader SameState Frameworks UnlistedSchedulers
-        RestoreRoutes WriteRisks BackupLog NewLog LogsUnchanged FirstStart SchedulerDirs LogPath CanStart SchedulerRuns Examine;
+        RecoveryPlans Plans NoNewFacts KillLimit ServingLeader SameState Frameworks UnlistedSchedulers
+        BackupLog NewLog LogsUnchanged FirstStart SchedulerDirs LogPath CanStart SchedulerRuns Examine;
 }

@@ -7,11 +7,11 @@
   by_hand: sudo install -d -o {{ cluster.scheduler_user }} {{ host.log_dir }} {{ host.backup_dir }}
   on: schedulers
   decision:
-    headline: Create the scheduler's directories on {{ outputs.routes.new_hosts }}
+    headline: Create the scheduler's directories on {{ outputs.options.new_hosts }}
     means: >-
       They are missing, as on a new host, and will belong to {{ cluster.scheduler_user }}. If a disk with the old log is
       only not mounted, mount it instead, and go back to the diagnosis.
-    table: { from: routes, list: new_dirs, show: [host, missing] }
+    table: { from: options, list: new_dirs, show: [host, missing] }
   danger: changes
   confirm: key
   idempotent: true

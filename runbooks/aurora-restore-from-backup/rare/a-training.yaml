@@ -1,31 +1,9 @@
-# A training on a healthy cluster. It is the only session that may keep its log.
+# A training on a healthy cluster begins with a new backup.
 
 conditions:
   writes_backup_first: { say: you chose to write a backup first, text: "{{ inputs.new_backup }}", is: ["yes"] }
 
 steps:
-- id: keep-or-anew
-  title: Keep the replicated log?
-  why: >-
-    The log is healthy. Keeping it is quicker; with a new one you practise the whole procedure. Either way, Firstlight
-    adds the log's later changes to the newest backup.
-  expect: The old log stays where it is, or is renamed and kept.
-  by_hand: Decide.
-  unless: chose_direct_route
-  decision:
-    headline: The log is healthy. Keep it, or practise with a new one?
-    means: Either way, the first plan has the leader write a new backup now, and adds the changes up to the stop.
-  danger: reads
-  confirm: key
-  inputs:
-    - id: keep_log
-      title: Keep the replicated log as it is?
-      type: choice
-      choices:
-        - { choice: "yes", means: restores the backup into this log, advised: { mode: training } }
-        - { choice: "no", means: "renames and keeps it, and initializes a new one, as after a loss" }
-      default: "no"
-
 - id: training-leader
   title: Find the leader for a new backup
   why: With a new backup, a training loses nothing even if the log's later changes cannot be added.

@@ -26,7 +26,7 @@
         when: { text: "{{ inputs.course }}", is: [before the kills] }
   timeout: 30min
   do:
-    - { chosen_plan: { backup: "{{ inputs.other_backup.sha256 }}" }, register: plan }
+    - { plans: { record: { backup: "{{ inputs.other_backup.sha256 }}" } }, register: plan }
 
 - id: choose-moment
   title: Choose the change to undo
@@ -54,4 +54,4 @@
       agreed: { answer: "{{ outputs.plans.mistake.position }}" }
   timeout: 30min
   do:
-    - { chosen_plan: { moment: "{{ inputs.moment }}" }, register: plan }
+    - { plans: { record: { moment: "{{ inputs.moment }}" } }, register: plan }

@@ -9,8 +9,8 @@
     headline: This machine may run out of memory
     warns: true
     means: >-
-      {{ outputs.routes.little_memory }}. It could end during the outage. Nothing has been changed yet: free some memory, or
+      {{ outputs.newest.little_memory }}. It could end during the outage. Nothing has been changed yet: free some memory, or
       leave (q), raise the limit, and run `firstlight resume`. For another machine, abort (A) and start there.
   danger: reads
-  warning: "{{ outputs.routes.little_memory }}"
+  warning: "{{ outputs.newest.little_memory }}"
   confirm: key

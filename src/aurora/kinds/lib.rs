@@ -61,7 +61,7 @@ actions::kinds! {
     "log_path" = LogPath in log::log_path: "Check which directory the scheduler uses for its log.",
     "backup" = Backup in backup_files::backup: "Read one backup file.",
     "recovery_plans" = RecoveryPlans in plans: "Compare the ways to recover, with what each one loses.",
-    "chosen_plan" = ChosenPlan in plans: "Record the plan that the engineer has chosen.",
+    "plans" = Plans in plans: "Offer the plans and the routes, or record the chosen plan.",
     "no_new_facts" = NoNewFacts in plans: "Notice that an excluded host or the Mesos master is back.",
     "serving_leader" = ServingLeader in leaders::serving_leader: "Wait for a leader that can write a backup.",
     "same_state" = SameState in backup_files::same_state: "Compare the state after a training with that before.",
@@ -74,8 +74,6 @@ actions::kinds! {
     "log_group" = LogGroup in log::log_group: "Count the replicas of the log registered in ZooKeeper.",
     "log_begin" = LogBegin in log::log_begin: "Find the first position of a new log, so that no old replica can replace it.",
     "rebuilt_log" = RebuiltLog in log::rebuilt_log: "Build one log from everything that the stopped replicas still have.",
-    "restore_routes" = RestoreRoutes in direct: "Compare the official route of a restore with the direct one.",
-    "write_risks" = WriteRisks in direct: "Name the risks of writing a whole log at this site.",
     "backup_log" = BackupLog in direct: "Build a whole log from a backup.",
     "logs_unchanged" = LogsUnchanged in direct: "Notice that a stopped log has changed.",
     "new_log" = NewLog in direct: "Put a log that was built next to the old one, and then in its place.",
@@ -108,10 +106,12 @@ runbook::kind::register! { retired("overridden_with", Part::Key { of: "can_start
 runbook::kind::register! { retired("started_by", Part::Key { of: "can_start" }, "delete it, and override the step of this check") }
 runbook::kind::register! { retired("unattended", Part::Key { of: "recovery_plans" }, "delete it") }
 runbook::kind::register! { retired("replayed_backup", Part::Check, "use `recovery_plans`, with `save: true`") }
-runbook::kind::register! { retired("writable", Part::Key { of: "restore_routes" }, "delete it; `can_start` checks the directories") }
+runbook::kind::register! { retired("restore_routes", Part::Check, "use `plans: offer`") }
+runbook::kind::register! { retired("chosen_plan", Part::Check, "use `plans: record`") }
+runbook::kind::register! { retired("write_risks", Part::Check, "use the output `risk` of `plans: record`") }
 runbook::kind::register! { retired("elections", Part::Check, "use `verdict`, with `logs`") }
 runbook::kind::register! { retired("quorum", Part::Check, "use `verdict`, and give `log_begin` the quorum size and the register of a `log_group`") }
-runbook::kind::register! { retired("recovery_memory", Part::Check, "use `restore_routes`, with `replicas`") }
+runbook::kind::register! { retired("recovery_memory", Part::Check, "use `newest_backup`, with `replicas`") }
 runbook::kind::register! { retired("scheduler_dirs: usable", Part::Check, "use `can_start`, and `readable`") }
 runbook::kind::register! { retired("since", Part::Key { of: "master" }, "use `lost_tasks`") }
 runbook::kind::register! { retired("tasks", Part::Key { of: "ready" }, "use `staged`") }

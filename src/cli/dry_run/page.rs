@@ -154,9 +154,8 @@ fn write_diagnosis(page: &mut TextPage, state: &State) {
     {
         match context.recommended_choice(input) {
             Some(choice) if !state.goes_on_with(input, choice) => {
-                let because =
-                    context.render_if_known(choice.because.as_ref().or(choice.means.as_ref()));
-                let because = text::compose::phrase(": ", because, "");
+                let words = context.choice_words(choice);
+                let because = text::compose::phrase(": ", words.because.or(words.means), "");
                 page.hanging(
                     "  ",
                     &format!("Recommended: {}{because}", context.choice_label(choice)),

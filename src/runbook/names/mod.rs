@@ -232,9 +232,18 @@ impl<'a> NameChecker<'a, '_> {
                     }
                 }
                 InputKind::Rows { from, table } => {
+                    // An optional question can wait for the table of its own step, which then runs again.
+                    let mut scope = scope.clone();
+                    if input.optional {
+                        scope.step = scope.step.map(|step| step + 1);
+                    }
                     self.check_list_source(from, table, "table", &path, &scope);
                 }
                 InputKind::Choice(choices) => {
+                    if let Some((from, list)) = choices.iter().find_map(|one| one.found_in.as_ref())
+                    {
+                        self.check_list_source(from, list, "list", &path, &scope);
+                    }
                     for (path, choice) in path.list("choices", choices) {
                         self.check_texts(&choice.shown, &path.key("shown"), &scope);
                         self.check_texts(&choice.cells, &path.key("cells"), &scope);
@@ -247,7 +256,6 @@ impl<'a> NameChecker<'a, '_> {
                         self.check_texts(&choice.does, &path.key("does"), &scope);
                         self.check_texts(&choice.details, &path.key("details"), &scope);
                         self.check_condition_texts(&choice.when, &path.key("when"), &scope);
-                        self.check_condition(&choice.hidden, &path.key("hidden"), &scope);
                         self.check_condition_texts(&choice.advised, &path.key("advised"), &scope);
                     }
                 }

@@ -2,6 +2,7 @@
 
 pub mod agreed;
 pub mod answer;
+mod choices;
 pub mod confirmations;
 mod limits;
 pub mod local_backups;

@@ -36,7 +36,9 @@ impl State {
             return Ok(Some(GivenAnswer::Secret));
         }
         if let Some(text) = self.written_answer(input, file) {
-            if choice_of(input, text).is_some_and(|choice| self.is_ruled_out(choice)) {
+            let context = RenderContext::local(self);
+            if choice_of(input, text).is_some_and(|choice| context.why_ruled_out(choice).is_some())
+            {
                 let why = format!("is `{}`, which is not offered now", text.trim());
                 return self.way_on(input, &why, file);
             }
@@ -61,14 +63,6 @@ impl State {
             "input `{}` is not answered: {}",
             input.id, input.title
         ))
-    }
-
-    fn is_ruled_out(&self, choice: &Choice) -> bool {
-        let context = RenderContext::local(self);
-        choice
-            .when
-            .as_ref()
-            .is_some_and(|when| context.rules_out(when))
     }
 
     /// True if the answer or the default of a question ends the run before any change, and another answer would go on.
@@ -156,7 +150,7 @@ impl State {
     pub fn may_recommend(&self, input: &Input) -> bool {
         input.agreed.is_some()
             || match &input.kind {
-                InputKind::Choice(choices) => choices.iter().any(|choice| choice.advised.is_some()),
+                InputKind::Choice(choices) => choices.iter().any(Choice::may_be_advised),
                 InputKind::Pick { .. } => RenderContext::local(self)
                     .pick_entries(input)
                     .iter()

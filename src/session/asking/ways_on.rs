@@ -87,7 +87,7 @@ impl State {
 
     fn ways_on(&self, input: &Input) -> Vec<WayOn> {
         let context = RenderContext::local(self);
-        let InputKind::Choice(choices) = &input.kind else {
+        let InputKind::Choice(_) = &input.kind else {
             let mut entries = context.nameable_entries(input);
             if entries.is_empty()
                 && let Some(preview) = self.preview_entries(input)
@@ -122,21 +122,12 @@ impl State {
             });
             return ways.collect();
         };
-        let offered = context.offered_choices(input);
-        let default = context.render_if_known(input.default.as_ref());
-        // A hidden answer is another name of the first one.
-        let has_default = offered
-            .iter()
-            .any(|choice| Some(&choice.value) == default.as_ref());
-        let nameable = choices.iter().filter(|choice| {
-            offered.contains(choice)
-                || !has_default && context.applies_if_known(choice.when.as_ref()) == Some(true)
-        });
-        let ways = nameable
+        let offered = context.offered_choices(input).into_iter();
+        let ways = offered
             .filter(|choice| self.goes_on_with(input, choice))
             .map(|choice| {
-                let words = [&choice.shown, &choice.means]
-                    .map(|text| context.render_if_known(text.as_ref()));
+                let words = context.choice_words(choice);
+                let words = [words.shown, words.means];
                 let words: Vec<_> = words.into_iter().flatten().collect();
                 WayOn {
                     answer: choice.value.clone(),

@@ -124,18 +124,15 @@ impl State {
             InputKind::Choice(choices) => {
                 let choice = choices.iter().find(|choice| choice.value == text);
                 let context = RenderContext::local(self);
-                if let Some(when) = choice.and_then(|choice| choice.when.as_ref())
-                    && context.rules_out(when)
-                {
+                if let Some(why) = choice.and_then(|choice| context.why_ruled_out(choice)) {
                     let offered: Vec<_> = context
                         .offered_choices(input)
                         .iter()
                         .map(|choice| format!("“{}”", choice.value))
                         .collect();
                     return Err(format!(
-                        "“{text}” is not offered, only {}. The reason: {}",
-                        offered.join(", "),
-                        context.why_false(when)
+                        "“{text}” is not offered, only {}. The reason: {why}",
+                        offered.join(", ")
                     ));
                 }
             }

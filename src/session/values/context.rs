@@ -16,9 +16,7 @@ use serde_json::Value;
 use runbook::{
     Mode,
     kind::{Kind, KindFacts, Possible},
-    model::{
-        Choice, Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target,
-    },
+    model::{Condition, HostName, Input, InputId, InputKind, LOCAL, Register, Step, Target},
     template::{self, Lookup, LookupError, RenderError},
     text::Text,
 };
@@ -199,10 +197,8 @@ impl<'a> RenderContext<'a> {
         else {
             return None;
         };
-        let choice = choices
-            .iter()
-            .find(|choice| choice.value == value && choice.shown.is_some())?;
-        Some(format!("“{title}” is {}", self.choice_label(choice)))
+        let choice = choices.iter().find(|choice| choice.value == value)?;
+        Some(format!("“{title}” is {}", self.choice_words(choice).shown?))
     }
 
     /// Describes a text and its current value, followed by `suffix`; or else says that the value is unknown.
@@ -363,35 +359,7 @@ impl<'a> RenderContext<'a> {
                 || !self
                     .offered_choices(input)
                     .iter()
-                    .any(|choice| choice.advised.is_some())
-        })
-    }
-
-    /// Returns the text under which a choice is offered.
-    pub fn choice_label(&self, choice: &Choice) -> String {
-        self.render_if_known(choice.shown.as_ref())
-            .unwrap_or_else(|| choice.value.clone())
-    }
-
-    /// Returns the answers that a choice offers now.
-    pub fn offered_choices<'b>(&self, input: &'b Input) -> Vec<&'b Choice> {
-        let InputKind::Choice(choices) = &input.kind else {
-            return Vec::new();
-        };
-        choices
-            .iter()
-            .filter(|choice| self.applies_if_known(choice.when.as_ref()) == Some(true))
-            .filter(|choice| !choice.hidden.iter().any(|hidden| self.is_true(hidden)))
-            .collect()
-    }
-
-    /// Returns the first offered answer that is recommended now.
-    pub fn recommended_choice<'b>(&self, input: &'b Input) -> Option<&'b Choice> {
-        self.offered_choices(input).into_iter().find(|choice| {
-            choice
-                .advised
-                .as_ref()
-                .is_some_and(|advised| self.is_true(advised))
+                    .any(|choice| choice.may_be_advised())
         })
     }
 

@@ -102,6 +102,21 @@ outputs! {
         earlier: Vec<String>,
     }
 
+    /// An answer of a `choice` that has a `list`. Its words replace those of the runbook.
+    pub struct FoundChoice {
+        choice: String,
+        shown: Option<String>,
+        means: Option<String>,
+        /// It is there for a plan, and empty if the plan's costs need the sentence in `means`.
+        cells: Option<Vec<String>>,
+        does: Option<String>,
+        details: Option<String>,
+        advised: bool as Flag,
+        because: Option<String>,
+        /// It is not shown, but an answer can name it.
+        unlisted: bool as Flag,
+    }
+
     /// An entry for the table of hosts.
     pub struct HostEntry {
         host: Option<HostName>,

@@ -283,6 +283,10 @@ impl<'a> Walk<'a> {
             InputKind::Choice(choices) if self.state.may_recommend(input) => &choices[..],
             _ => &[],
         };
+        let mut lists = choices.iter().filter_map(|choice| choice.found_in.as_ref());
+        if lists.any(|(register, _)| self.is_open_output(register)) {
+            return true;
+        }
         let of_choices = choices
             .iter()
             .flat_map(|choice| [&choice.when, &choice.advised]);

@@ -334,24 +334,20 @@ pub fn offers(state: &State, input: &Input) -> Vec<Offer> {
             let recommended = context
                 .recommended_choice(input)
                 .map(|choice| &choice.value);
-            let offers = context
-                .offered_choices(input)
-                .into_iter()
-                .map(|choice| Offer {
+            let offers = context.offered_choices(input).into_iter().map(|choice| {
+                let words = context.choice_words(choice);
+                let unfinished = || choice.means.as_ref().map(|means| context.display(means));
+                Offer {
                     value: choice.value.clone(),
-                    label: context.choice_label(choice),
-                    meaning: choice.means.as_ref().map(|means| context.display(means)),
-                    cells: choice
-                        .cells
-                        .iter()
-                        .map(|cell| context.render(cell))
-                        .collect::<Result<_, _>>()
-                        .unwrap_or_default(),
+                    label: words.shown.unwrap_or_else(|| choice.value.clone()),
+                    meaning: words.means.or_else(unfinished),
+                    is_plan: words.cells.is_some(),
+                    cells: words.cells.unwrap_or_default(),
                     is_recommended: recommended == Some(&choice.value),
-                    because: context.render_if_known(choice.because.as_ref()),
-                    does: context.render_if_known(choice.does.as_ref()),
-                    is_plan: !choice.cells.is_empty(),
-                });
+                    because: words.because,
+                    does: words.does,
+                }
+            });
             return offers.collect();
         }
         InputKind::YesNoUnsure => input

@@ -274,8 +274,9 @@ pub fn write_details(state: &State, doc: &mut Doc, input: &Input, value: &str) -
         doc.text(TextRole::Plain, &pick_list::describe(&entry, show));
     } else {
         let context = RenderContext::local(state);
-        let details =
-            context.render_if_known(context.offered_choices(input).get(index)?.details.as_ref());
+        let details = context
+            .choice_words(context.offered_choices(input).get(index)?)
+            .details;
         doc.text(
             TextRole::Plain,
             details

@@ -181,7 +181,9 @@ pub fn has_affected(scene: Scene<'_>) -> bool {
         return false;
     };
     match decision_question(scene.state(), pending.model).map(|input| &input.kind) {
-        Some(InputKind::Choice(choices)) => choices.iter().any(|choice| choice.details.is_some()),
+        Some(InputKind::Choice(choices)) => choices
+            .iter()
+            .any(|choice| choice.details.is_some() || choice.found_in.is_some()),
         Some(other) => matches!(other, InputKind::Pick { .. }),
         None => {
             !pending.decision.proof.is_empty()

@@ -15,7 +15,7 @@ use super::{
     walk::Simulation,
 };
 use crate::typed::{Typed, typed};
-use aurora_kinds::{NewLog, direct::RouteFacts};
+use aurora_kinds::{NewLog, Plans, plans::RouteFacts};
 use driver::exit::Exit;
 use practice::Scenario;
 use ratatui::crossterm::event::KeyCode;
@@ -111,7 +111,7 @@ pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierO
             .map(str::to_owned)
     };
     match typed(kind) {
-        Typed::RestoreRoutes(_) => RouteFacts {
+        Typed::Plans(Plans::Offer(offer)) => RouteFacts {
             official_fails: problem("official_steps"),
             no_login: problem("login"),
             unreadable: problem("access"),
@@ -119,7 +119,7 @@ pub fn check(cluster: &Cluster, kind: &Kind, at: Option<usize>, known: &EarlierO
             release: Some("0.23.0".to_owned()),
             ..RouteFacts::default()
         }
-        .report(),
+        .report(&offer.situation(|register| known.get(&register.into())?.values().next().cloned())),
         Typed::BackupLog(kind) => found(
             json!({ "log": { "holds": "backup", "end": 1, "path": "/sessions/backup-log.bin" }, "begin": kind.begin }),
         ),
@@ -457,9 +457,9 @@ fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
             walk.sim.world.refuses_login = is_recommended;
             walk.reach(&text, "decide");
             if !is_recommended {
-                let page = walk.wait_for(&mut wizard, " route: switch to direct");
+                let page = walk.wait_for(&mut wizard, " how to restore: switch to direct");
                 let number = page
-                    .split(" backup route: ")
+                    .split(" how to restore: ")
                     .next()
                     .unwrap()
                     .chars()

@@ -14,7 +14,7 @@ use actions::kinds::{Files, Firewall, Port, Process, Service};
 use aurora_kinds::outputs::{CostRows, CountedJob, LossTotals};
 use aurora_kinds::{
     Aurora, Flags as FlagsKind, Isolation, Leader, LogFits, Master, NewestBackup, OtherRestore,
-    Presence, RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
+    Plans, Presence, RebuiltLog, Replica, ReplicaStatus, Vars, Verdict,
 };
 use runbook::kind::Kind;
 use session::{Cause, EarlierOutputs, Finding, Report};
@@ -108,7 +108,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
         Typed::Verdict(verdict) => verdict_over(verdict, known),
         Typed::RebuiltLog(rebuilt) => rebuilt_log(cluster, listing, rebuilt, known),
         Typed::RecoveryPlans(plans) => super::plans::compare(cluster, listing, plans, known),
-        Typed::ChosenPlan(chosen) => super::plans::choose(chosen, known),
+        Typed::Plans(Plans::Record(chosen)) => super::plans::choose(chosen, known),
         Typed::NoNewFacts(check) => super::plans::no_new_facts(&check.since, listing, known),
         Typed::ServingLeader(_) => holds(
             cluster
@@ -180,7 +180,7 @@ fn answer_check(cluster: &mut Cluster, kind: &Kind, host: &str, known: &EarlierO
             .find(|at| !(cluster.machines[*at].on && cluster.machines[*at].answers))
             .map_or_else(|| Report::passes("they answer"), |at| silence(HOSTS[at])),
         Typed::Process(Process::AbsentEverywhere { .. }) => everywhere_down(cluster, known),
-        Typed::RestoreRoutes(_) | Typed::WriteRisks(_) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::LogsUnchanged(_) | Typed::FirstStart(_) => super::direct::check(cluster, kind, at, known),
+        Typed::Plans(Plans::Offer(_)) | Typed::BackupLog(_) | Typed::NewLog(_) | Typed::LogsUnchanged(_) | Typed::FirstStart(_) => super::direct::check(cluster, kind, at, known),
 Typed::Files(Files::Exists { .. }) if at.is_none() => {
             Report::passes("the rebuilt log is here")
         }

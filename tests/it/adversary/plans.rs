@@ -7,9 +7,9 @@ use super::{
     looks::BACKUP,
 };
 use aurora_kinds::{
-    ChosenPlan, KillLimit, RecoveryPlans,
+    KillLimit, RecoveryPlans,
     outputs::{ChosenOutputs, KillCount, PlansOutputs, PredictedKills},
-    plans::{Comparison, Offer, Way},
+    plans::{Comparison, Offer, RecordPlan, Way},
 };
 use runbook::output::Output as _;
 use session::{EarlierOutputs, Report, plans::Soundness};
@@ -54,7 +54,7 @@ pub fn compare(
     Report::passes(comparison.first().unwrap().describe()).with_outputs(outputs.into())
 }
 
-pub fn choose(kind: &ChosenPlan, known: &EarlierOutputs) -> Report {
+pub fn choose(kind: &RecordPlan, known: &EarlierOutputs) -> Report {
     let plans = outputs_of(known, Some(&kind.plans));
     match kind
         .plan

@@ -19,6 +19,8 @@ fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
             row.is_some_and(|row| row.status.is_verifying())
         };
         assert_eq!(walk.follow_file(&text, &is_checked), None);
+        // Otherwise an answer is sometimes late by a whole time limit.
+        walk.steady = true;
         power_off(&mut walk.sim.world, 2);
         let died = walk.sim.now;
         while walk.sim.state.problem(walk.sim.now).is_none() && walk.run_next() {}

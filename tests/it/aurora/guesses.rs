@@ -38,10 +38,12 @@ async fn only_checks_with_results_switch_the_route() {
                 &actions::kinds::ConfigManagement::report(&[]).outputs,
             ),
         ]);
-        let kind = json!({ "restore_routes": { "official": "official", "direct": "direct", "login": "login", "dirs": "dirs",
-            "shared": [], "inventory": [], "management": "tools", "backups": "early", "service": "scheduler" } });
+        let kind = json!({ "plans": { "offer": { "official": "official", "direct": "direct", "login": "login", "dirs": "dirs",
+            "shared": [], "inventory": [], "management": "tools", "backups": "early", "service": "scheduler",
+            "verdict": "verdict", "frameworks": "frameworks", "plans": "plans", "newest": "newest",
+            "mode": "recovery", "practice": "no", "limit": "" } } });
         let found = run_check(&single_host_world(), kind, &known).await.outputs;
-        assert_eq!(found.get("recommended").is_some(), is_switched, "{found}");
+        assert_eq!(found["routes"][1]["advised"], is_switched, "{found}");
         assert_eq!(
             found["obstacle"] == "To check before the stop: on s1, no answer",
             !is_switched,

@@ -272,7 +272,7 @@ async fn a_plan_outlives_the_hosts_of_its_logs() {
         .as_object_mut()
         .unwrap()
         .remove("chosen");
-    let choose = json!({ "chosen_plan": { "plans": "plans", "backups": "found", "replicas": "replicas", "master": master, "plan": "restore" } });
+    let choose = json!({ "plans": { "record": { "plans": "plans", "backups": "found", "replicas": "replicas", "master": master, "plan": "restore" } } });
     for (register, kind) in [("plans", first), ("plan", choose)] {
         let outputs = run_saving(&world, kind, &known).await;
         known.insert(register.into(), [("local".into(), outputs)].into());

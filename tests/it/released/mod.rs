@@ -51,10 +51,15 @@ fn members(schema: &Value, found: &mut BTreeSet<String>) {
 }
 
 /// The changelog has an upgrade step for these keys of a runbook.
-const RETIRED_MEMBERS: [&str; 14] = [
+const RETIRED_MEMBERS: [&str; 22] = [
     "ahead_of",
+    "ask_if",
+    "branches",
+    "chosen_plan",
     "elections",
+    "empty",
     "former_phrase",
+    "hidden",
     "kill_forecast",
     "numbers",
     "overridden_with",
@@ -63,9 +68,12 @@ const RETIRED_MEMBERS: [&str; 14] = [
     "preview",
     "recovery_memory",
     "replayed_backup",
+    "restore_routes",
     "started_by",
+    "usable",
     "wider_phrases",
     "writable",
+    "write_risks",
 ];
 
 #[test]

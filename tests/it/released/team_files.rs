@@ -77,13 +77,15 @@ fn a_runbook_with_planned_works_again_without_the_line_that_lint_names() {
 
 /// The copy is the text that a session has recorded.
 #[test]
-fn a_copy_of_a_shipped_runbook_keeps_its_digest() {
+fn a_copy_of_a_shipped_runbook_keeps_its_digest_without_its_branches() {
     let rig = Rig::bare();
     let lines = lines_of("20270105-120958-practice-etcd-cytb");
     let first = lines.lines().next().unwrap().splitn(3, ' ').last().unwrap();
     let event: serde_json::Value = serde_json::from_str(first).unwrap();
     let text = event["opened"]["runbook"].as_str().unwrap();
-    let copy = rig.file("etcd-replace-member.yaml", text);
+    let (before, rest) = text.split_once("\nbranches:").unwrap();
+    let (_, after) = rest.split_once("\n\n").unwrap();
+    let copy = rig.file("etcd-replace-member.yaml", &format!("{before}\n{after}"));
     let plan = ["plan", &copy, "--cluster", &path("etcd")];
     let printed = rig.run(&[&plan[..], &["--mode", "recovery", "--digest"]].concat());
     assert_eq!(

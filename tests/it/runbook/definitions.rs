@@ -198,3 +198,26 @@ fn the_short_plan_has_the_official_route_with_the_cluster_s_values() {
         )
     );
 }
+
+#[test]
+fn only_an_optional_question_offers_the_table_of_its_own_step() {
+    for (optional, is_accepted) in [("true", true), ("false", false)] {
+        let step = format!(
+            "confirm: key, inputs: [{{ id: some, title: T, type: rows, from: found, table: table, optional: {optional} }}], \
+             do: [{{ command: {{ argv: [x], reads: true, capture: json }}, register: found }}]"
+        );
+        let loaded = load_runbook("a", runbook("", &step).as_bytes());
+        assert_eq!(loaded.is_ok(), is_accepted, "{:?}", loaded.err());
+    }
+}
+
+#[test]
+fn only_actions_with_conditions_share_a_register() {
+    let action = "command: { argv: [x], reads: true }, register: found";
+    for (when, is_accepted) in [(", when: { mode: training }", true), ("", false)] {
+        let step =
+            format!("do: [{{ {action}, when: {{ mode: recovery }} }}, {{ {action}{when} }}]");
+        let loaded = load_runbook("a", runbook("", &step).as_bytes());
+        assert_eq!(loaded.is_ok(), is_accepted, "{step}");
+    }
+}

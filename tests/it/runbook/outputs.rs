@@ -7,14 +7,18 @@ use runbook::lint::lint_source;
 fn a_misspelt_name_or_value_is_one_warning_on_its_line() {
     for (right, wrong, word) in [
         ("is: [survivor]", "is: [survivr]", "survivr"),
-        ("is: [many, most]", "is: [many, msot]", "msot"),
+        (
+            "is: [healthy, one_replica,",
+            "is: [healthy, one_replcia,",
+            "one_replcia",
+        ),
         ("is: [reinitialize]", "is: [reinitialise]", "reinitialise"),
         ("is: [early]", "is: erly", "erly"),
         ("is: [EMPTY]", "is: [empty]", "EMPTY"),
-        ("plans.adopt.costs", "plans.adopt.cost", "costs"),
-        ("plans.adopt.costs", "plans.adopt", "map"),
+        ("repaired.first.costs", "repaired.first.cost", "costs"),
+        ("repaired.first.costs", "repaired.first", "map"),
         ("last.start_loses", "last.start_looses", "start_loses"),
-        ("plans.undo.row.kills", "plans.undo.rwo.kills", "rwo"),
+        ("doomed.rows.kills", "doomed.rwos.kills", "rwos"),
         ("show: [time, change,", "show: [time, chnage,", "chnage"),
     ] {
         let text = aurora_runbook().replacen(right, wrong, 1);

@@ -3,6 +3,7 @@
 mod asks_first;
 mod blocks;
 mod cases;
+mod choices;
 mod everywhere_first;
 mod failed_answers;
 mod host_by_host;

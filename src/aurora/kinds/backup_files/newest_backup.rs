@@ -4,10 +4,10 @@
 //! backup.
 
 use crate::{
-    backup_files::backups::is_stale,
+    backup_files::{backups::is_stale, memory},
     frameworks::FrameworksOutputs,
     inventory_values::MASTER_URLS,
-    outputs::BackupList,
+    outputs::{BackupEntry, BackupList, ReplicaOutputs},
     tasks::impact::{fetch_live_side, framework_refusal},
 };
 use actions::prelude::*;
@@ -22,6 +22,7 @@ fields! {
     /// - `stale`: `yes` if it is older than the limit, or if its age is unknown
     /// - `size_factor`: for `time_factor`; 1, and one more for each 50 MB of it
     /// - `warning`: what is wrong, only if there is no backup or if it is too old
+    /// - `little_memory`: with `replicas`, only if this machine may run out of memory for that backup and the logs
     pub struct NewestBackup {
         /// The register with each host's `backups` outputs.
         pub backups: String,
@@ -32,6 +33,8 @@ fields! {
         pub master: Option<Text> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
+        /// The register of `replica`.
+        pub replicas: Option<String> = default,
     }
 }
 
@@ -44,18 +47,34 @@ outputs! {
         stale: Option<bool> as OrUnknown,
         warning: Option<String>,
         size_factor: Option<u64>,
+        little_memory: Option<String>,
     }
 }
 
-/// Reports that there is no backup to compare.
-fn without_backup(answer: Option<bool>, message: &str, warning: &str) -> CheckResult {
-    let outputs = NewestOutputs {
-        usable: answer,
-        stale: answer,
-        warning: Some(warning.to_owned()),
-        ..NewestOutputs::default()
-    };
-    Ok(Report::passes(message).with_outputs(outputs.into()))
+impl NewestBackup {
+    /// Reports that there is no backup to compare.
+    fn without_backup(
+        &self,
+        context: &Context<'_>,
+        answer: Option<bool>,
+        message: &str,
+        warning: &str,
+    ) -> Report {
+        let outputs = NewestOutputs {
+            usable: answer,
+            stale: answer,
+            warning: Some(warning.to_owned()),
+            little_memory: self.little_memory(context, None),
+            ..NewestOutputs::default()
+        };
+        Report::passes(message).with_outputs(outputs.into())
+    }
+
+    fn little_memory(&self, context: &Context<'_>, newest: Option<&BackupEntry>) -> Option<String> {
+        let logs = context.results::<ReplicaOutputs>(self.replicas.as_ref()?);
+        let sizes = logs.filter_map(|(_, read)| Some(read.summary?.content.bytes));
+        memory::shortage(newest, sizes.sum())
+    }
 }
 
 impl Spec for NewestBackup {
@@ -77,6 +96,7 @@ impl Spec for NewestBackup {
         [
             read_as::<BackupList>([&self.backups]),
             read_as::<FrameworksOutputs>(&self.frameworks),
+            read_as::<ReplicaOutputs>(&self.replicas),
         ]
         .concat()
     }
@@ -89,7 +109,7 @@ impl Probe for NewestBackup {
             // If that step was skipped, this check passes with a warning.
             let advice =
                 "No list of backups was read, so it is unknown whether there is a usable one.";
-            return without_backup(None, "no list of backups was read", advice);
+            return Ok(self.without_backup(context, None, "no list of backups was read", advice));
         }
         let mut usable = crate::plans::listed_backups(context, &self.backups);
         // The order in which the backups are offered.
@@ -106,7 +126,12 @@ impl Probe for NewestBackup {
         }
         let Some(newest) = usable.first() else {
             let advice = "No scheduler host has a usable backup, so nothing can be restored. Look for one elsewhere first.";
-            return without_backup(Some(false), "no host has a usable backup", advice);
+            return Ok(self.without_backup(
+                context,
+                Some(false),
+                "no host has a usable backup",
+                advice,
+            ));
         };
         let now_ms = jiff::Timestamp::now().as_millisecond();
         let age_ms = newest.timestamp_ms.map(|then| now_ms - then);
@@ -134,6 +159,7 @@ impl Probe for NewestBackup {
             stale: Some(stale),
             warning: stale.then_some(warning),
             size_factor: newest.bytes.map(|bytes| 1 + bytes / 50_000_000),
+            little_memory: self.little_memory(context, Some(newest)),
         };
         Ok(report.with_outputs(outputs.into()))
     }

@@ -4,16 +4,12 @@ mod backup_log;
 mod in_place;
 mod install;
 mod new_log;
-mod risks;
-mod routes;
 mod start;
 mod unchanged;
 
 pub use backup_log::BackupLog;
 pub(crate) use in_place::state_digest;
 pub use new_log::{LogPlace, NewLog};
-pub use risks::WriteRisks;
-pub use routes::{RestoreRoutes, RouteFacts};
 pub use start::FirstStart;
 pub use unchanged::LogsUnchanged;
 

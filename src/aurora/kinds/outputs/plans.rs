@@ -191,6 +191,7 @@ outputs! {
         chosen: Option<Chosen> as Flat,
         effects: EffectTexts as Flat,
         stale: Option<bool>,
+        risk: Option<String>,
     }
 
     /// What an undo means for the jobs, in sentences.

@@ -1,7 +1,7 @@
-//! `chosen_plan`: records the engineer's choice with its costs, so that a later comparison can tell what has changed.
+//! `plans: record`: records the engineer's choice with its costs, so that a later comparison can tell what has changed.
 
 use super::{
-    Chosen, Way,
+    Chosen, Way, risks,
     sources::{Sources, best_of, listed_backups, of_logs_framework, saved_logs},
 };
 use crate::{
@@ -11,14 +11,19 @@ use crate::{
     tasks::impact::fetch_live_side,
 };
 use actions::prelude::*;
+use runbook::{
+    kind::{Fields as _, KindField},
+    text::TextSlot,
+};
 
 fields! {
-    /// Records one plan for `recovery_plans: chosen`. It takes one of `plan`, `backup` and `moment`.
+    /// The plan to record. It takes one of `plan`, `backup` and `moment`.
     ///
     /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared. With `moment`, the
     /// sentences `comes_back`, `also_lost` and `stays_dead` name jobs and changes, if there are any.
-    /// `stale` is `yes` if its state is older than `max_age`.
-    pub struct ChosenPlan {
+    /// `stale` is `yes` if its state is older than `max_age`. With `service`, `risk` says if starts cannot be blocked
+    /// while the log is replaced, or if the release was never run with the direct route.
+    pub struct RecordPlan {
         /// The register of `recovery_plans`.
         pub plans: String,
         /// The register of `backups`.
@@ -37,15 +42,25 @@ fields! {
         pub max_age: Option<Text> = default,
         /// The register of `frameworks`.
         pub frameworks: Option<String> = default,
+        /// The scheduler's service.
+        pub service: Option<Text> = default,
+        /// `direct` for the direct route.
+        pub route: Option<Text> = default,
+        /// `yes` if a training keeps the log.
+        pub kept: Option<Text> = default,
     }
 }
 
-impl Spec for ChosenPlan {
-    fn outputs(&self) -> OutputType {
-        OutputType::of::<ChosenOutputs>()
+impl KindField for RecordPlan {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        for (_, field) in self.fields() {
+            field.visit_texts(visit);
+        }
     }
+}
 
-    fn describe(&self) -> String {
+impl RecordPlan {
+    pub(super) fn describe(&self) -> String {
         format!(
             "record the costs of {}{}{}",
             phrase("the plan `", &self.plan, "`"),
@@ -54,7 +69,7 @@ impl Spec for ChosenPlan {
         )
     }
 
-    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+    pub(super) fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         [
             read_as::<PlansOutputs>([&self.plans]),
             read_as::<BackupList>([&self.backups]),
@@ -63,10 +78,8 @@ impl Spec for ChosenPlan {
         ]
         .concat()
     }
-}
 
-impl Probe for ChosenPlan {
-    async fn check(&self, context: &Context<'_>) -> CheckResult {
+    pub(super) async fn check(&self, context: &Context<'_>) -> CheckResult {
         let plans: PlansOutputs = context.first_result(&self.plans).unwrap_or_default();
         let (chosen, effects) = match &self.plan {
             Some(name) => (plans.choose(name.as_str()), EffectTexts::default()),
@@ -96,7 +109,9 @@ impl Probe for ChosenPlan {
             u64::try_from(jiff::Timestamp::now().as_millisecond() - facts.at_ms?).ok()
         });
         let stale = age.zip(max_age).map(|(age, max_age)| age > max_age);
+        let risks = self.risks(context, facts.map(|facts| facts.way))?;
         let outputs = ChosenOutputs {
+            risk: (!risks.is_empty()).then(|| risks.join(" ")),
             chosen,
             effects,
             stale,
@@ -105,9 +120,21 @@ impl Probe for ChosenPlan {
             .with_details(details)
             .with_outputs(outputs.into()))
     }
-}
 
-impl ChosenPlan {
+    fn risks(&self, context: &Context<'_>, way: Option<Way>) -> Result<Vec<String>, String> {
+        let Some(service) = &self.service else {
+            return Ok(Vec::new());
+        };
+        let is_direct = self.route == Some(crate::direct::ROUTE.into());
+        if is_direct || way == Some(Way::Log) {
+            Ok(risks::of_written_log(context, service, is_direct))
+        } else if self.kept == Some("yes".into()) {
+            Ok(Vec::new())
+        } else {
+            risks::of_empty_log(context, service)
+        }
+    }
+
     async fn build(
         &self,
         context: &Context<'_>,

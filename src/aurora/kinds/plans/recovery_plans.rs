@@ -65,7 +65,7 @@ fields! {
         pub rebuilt: Option<String> = default,
         /// The register of `newest_backup`. Its warning is passed on if the first plan depends on the backup's age.
         pub newest: Option<String> = default,
-        /// The register of `chosen_plan`.
+        /// The register of `plans: record`.
         pub chosen: Option<String> = default,
         /// True if the log is healthy, and an earlier state is wanted. Its later changes are no plan then.
         pub undo: bool = default,

@@ -15,7 +15,7 @@ fields! {
     pub struct KillLimit {
         /// The answer to a question of the type `limit`. If it is empty, a person decides, and the check passes.
         pub at_most: Text,
-        /// The register of `chosen_plan`.
+        /// The register of `plans: record`.
         pub plan: Option<String> = default,
         /// Instead of `plan`: the register of `impact`, `rebuilt_log` or `unknown_tasks`.
         pub predicted: Option<String> = default,

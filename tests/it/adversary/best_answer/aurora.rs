@@ -20,7 +20,7 @@ use crate::{
 };
 use actions::{kinds::Files, wording::yes_no};
 use aurora_kinds::{
-    Aurora, NewLog, RecoveryPlans,
+    Aurora, NewLog, Plans, RecoveryPlans,
     outputs::{ChosenOutputs, KillCount},
     plans::{Chosen, Comparison, LogPlace, Offer, Way, best_backup, offer_of_log},
 };
@@ -283,7 +283,7 @@ impl Site {
                 seen(outputs)
             }
             Typed::RecoveryPlans(plans) => seen(self.compare(plans, known)),
-            Typed::ChosenPlan(chosen) => {
+            Typed::Plans(Plans::Record(chosen)) => {
                 let mut outputs = choose(chosen, known).outputs;
                 if let Some(digest) = &chosen.backup {
                     let plan = self.offer(Way::OtherBackup, changes_in(digest.as_str()), self.read.0);

@@ -1,36 +1,52 @@
-//! `restore_routes`: says which route of a restore is open, and whether the direct one is recommended.
+//! `plans: offer`: says which route of a restore is open, and lists the routes and the plans as answers.
 
+use super::{Situation, choices::answer, listed_backups, risks::is_untried};
 use crate::{
     StartOutputs,
-    backup_files::memory,
+    backup_files::newest_backup::NewestOutputs,
+    frameworks::FrameworksOutputs,
     log::log_path::LogPathOutputs,
-    outputs::{BackupList, ReplicaOutputs},
-    plans::listed_backups,
+    outputs::{BackupList, PlansOutputs, VerdictOutputs},
     schedulers::scheduler_dirs::DirsOutputs,
     site_release,
 };
 use actions::{kinds::config_management::ManagementOutputs, prelude::*};
 use logs::replog::from_backup::BACKUP_BYTES_MAX;
-use session::shared_outputs::Tolerated;
+use runbook::Mode;
+use runbook::{
+    kind::{Fields as _, KindField},
+    text::TextSlot,
+};
+use session::shared_outputs::{FoundChoice, Tolerated};
 
 fields! {
-    /// Compares the routes by the results of checks with `may_fail`. It always passes.
+    /// The results of the diagnosis. Those about the routes come from checks with `may_fail`.
     ///
-    /// Outputs, each only if it applies:
-    /// - `recommended`: why the official route fails, if the direct one passes its checks. It is missing if
-    ///   configuration management is active and no start block holds
-    /// - `too_large`: the newest backup is too large for the direct route
+    /// The outputs `plans` and `routes` are lists for a `choice`. The direct route is recommended if only it passes its
+    /// checks, unless configuration management is active and no start block holds. Other outputs, each only if it applies:
     /// - `no_login`: why Firstlight cannot make an administrator's calls
     /// - `official_lacks`: every problem that blocks only the official route, in sentences
     /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
     /// - `inventory_differs`: the flags are known to contradict the inventory
     /// - `no_log_file`: the checks that are left out because a scheduler has no log file
-    /// - `wrong_log_file`: a warning, if the inventory names another file
-    /// - `little_memory`: this machine may run out of memory, by the sizes of the newest backup and of the logs
+    /// - `wrong_log_file`: the inventory names another file
+    /// - `warning`: `official_lacks` and `wrong_log_file` together
     /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
-    ///
-    /// `official` and `direct` always describe the two routes.
-    pub struct RestoreRoutes {
+    pub struct OfferPlans {
+        /// The register of `verdict`.
+        pub verdict: String,
+        /// The register of `frameworks`.
+        pub frameworks: String,
+        /// The register of `recovery_plans`.
+        pub plans: String,
+        /// The register of `newest_backup`.
+        pub newest: String,
+        /// `{{ session.mode }}`.
+        pub mode: Text,
+        /// `{{ session.practice }}`.
+        pub practice: Text,
+        /// The answer to a question of the type `limit`. It is empty unless an answers file runs the session.
+        pub limit: Text,
         /// The register of `possible` for the official route.
         pub official: String,
         /// The register of `possible` for the direct route.
@@ -55,8 +71,6 @@ fields! {
         pub starts: Option<String> = default,
         /// The register of `log_path`. Its hint becomes the output `other_log`.
         pub paths: Option<String> = default,
-        /// The register of `replica`.
-        pub replicas: Option<String> = default,
     }
 }
 
@@ -66,21 +80,19 @@ outputs! {
         missing: String,
     }
 
-    struct Outputs {
+    pub(super) struct OfferOutputs {
+        plans: Vec<FoundChoice>,
+        routes: Vec<FoundChoice>,
+        warning: Option<String>,
         new_dirs: Vec<NewDirs>,
         obstacle: Option<String>,
         other_log: Option<String>,
         no_log_file: Option<String>,
         wrong_log_file: Option<String>,
         inventory_differs: Option<bool>,
-        little_memory: Option<String>,
         new_hosts: Option<String>,
-        recommended: Option<String>,
-        too_large: Option<bool>,
         no_login: Option<String>,
         official_lacks: Option<String>,
-        official: String,
-        direct: String,
     }
 }
 
@@ -104,23 +116,22 @@ pub struct RouteFacts {
     pub login_doubt: Option<String>,
     pub new_hosts: Vec<NewDirs>,
     pub backup_bytes: u64,
-    pub little_memory: Option<String>,
     /// Also true if that is unknown.
     pub is_managed: bool,
     pub block_holds: bool,
     pub release: Option<String>,
 }
 
-impl Spec for RestoreRoutes {
-    fn outputs(&self) -> OutputType {
-        OutputType::of::<Outputs>()
+impl KindField for OfferPlans {
+    fn visit_texts<'a>(&'a mut self, visit: &mut dyn FnMut(TextSlot<'a>)) {
+        for (_, field) in self.fields() {
+            field.visit_texts(visit);
+        }
     }
+}
 
-    fn describe(&self) -> String {
-        "compare the official route with the direct one".to_owned()
-    }
-
-    fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
+impl OfferPlans {
+    pub(super) fn needed_registers(&self) -> Vec<NeededRegister<'_>> {
         [
             read_as::<DirsOutputs>([&self.dirs]),
             read_as::<Tolerated>([&self.official]),
@@ -133,18 +144,34 @@ impl Spec for RestoreRoutes {
             read_as::<Tolerated>(&self.readable),
             read_as::<LogPathOutputs>(&self.paths),
             read_as::<StartOutputs>(&self.starts),
-            read_as::<ReplicaOutputs>(&self.replicas),
+            read_as::<VerdictOutputs>([&self.verdict]),
+            read_as::<FrameworksOutputs>([&self.frameworks]),
+            read_as::<PlansOutputs>([&self.plans]),
+            read_as::<NewestOutputs>([&self.newest]),
         ]
         .concat()
     }
 
-    fn visit_references<'a>(&'a self, visit: &mut dyn FnMut(&[&str], Reference<'a>)) {
-        visit(&["service"], Reference::Service(&self.service));
+    /// `result` returns the outputs in a register.
+    pub fn situation(&self, result: impl Fn(&str) -> Option<Value>) -> Situation {
+        let newest = result(&self.newest).and_then(|found| NewestOutputs::from_json(&found));
+        let is_training = self.mode.as_str() == Mode::Training.as_str();
+        Situation {
+            verdict: result(&self.verdict).map_or_default(|found| Output::read(&found)),
+            frameworks: result(&self.frameworks).map(|found| Output::read(&found)),
+            plans: result(&self.plans).map(|found| Output::read(&found)),
+            has_backup: newest.is_some_and(|newest| newest.usable == Some(true)),
+            mode: if is_training {
+                Mode::Training
+            } else {
+                Mode::Recovery
+            },
+            is_practice: self.practice.as_str() == "yes",
+            is_unattended: !self.limit.as_str().is_empty(),
+        }
     }
-}
 
-impl Probe for RestoreRoutes {
-    async fn check(&self, context: &Context<'_>) -> CheckResult {
+    pub(super) fn check(&self, context: &Context<'_>) -> Report {
         let dirs = context.results::<DirsOutputs>(&self.dirs);
         let new_hosts: Vec<_> = dirs
             .filter(|(host, _)| !context.is_excluded(host))
@@ -181,11 +208,6 @@ impl Probe for RestoreRoutes {
         let newest = listed_backups(context, &self.backups)
             .into_iter()
             .min_by_key(|entry| entry.rank);
-        let log_bytes = self
-            .replicas
-            .iter()
-            .flat_map(|register| context.results::<ReplicaOutputs>(register))
-            .filter_map(|(_, read)| Some(read.summary?.content.bytes));
         let failure = |register: &String| problem(register, true);
         let doubt = |register: &String| problem(register, false);
         let facts = RouteFacts {
@@ -222,7 +244,6 @@ impl Probe for RestoreRoutes {
             direct_doubt: doubt(&self.direct),
             login_doubt: doubt(&self.login),
             new_hosts: new_hosts.clone(),
-            little_memory: memory::shortage(newest.as_ref(), log_bytes.sum()),
             backup_bytes: newest.and_then(|entry| entry.bytes).unwrap_or(0),
             is_managed: context
                 .first_result::<ManagementOutputs>(&self.management)
@@ -233,16 +254,16 @@ impl Probe for RestoreRoutes {
                 .blocks_every_start(self.service.as_str()),
             release: site_release(&context.env.inventory),
         };
-        Ok(facts.report())
+        facts.report(&self.situation(|register| context.first_result(register)))
     }
 }
 
 impl RouteFacts {
-    pub fn report(self) -> Report {
-        let too_large = (self.backup_bytes > BACKUP_BYTES_MAX).then_some(true);
+    pub fn report(self, situation: &Situation) -> Report {
+        let is_too_large = self.backup_bytes > BACKUP_BYTES_MAX;
         let direct_fails = self
             .direct_fails
-            .or(too_large.map(|_| "the backup has more than 256 MiB".to_owned()));
+            .or(is_too_large.then(|| "the backup has more than 256 MiB".to_owned()));
         let mut lacks: Vec<String> = [self.official_fails, self.no_login.clone()]
             .into_iter()
             .flatten()
@@ -294,7 +315,41 @@ impl RouteFacts {
                     .as_deref()
                     .unwrap_or("both routes pass their checks"),
             );
-        let outputs = Outputs {
+        let official = if official_fails.is_some() {
+            "it fails its checks"
+        } else {
+            "Aurora's own procedure"
+        };
+        let mut routes = vec![FoundChoice {
+            means: Some(official.to_owned()),
+            ..answer("official")
+        }];
+        if !is_too_large {
+            let untried = text_if(
+                is_untried(self.release.as_deref()),
+                "; never run with this release",
+            );
+            routes.push(FoundChoice {
+                means: Some(format!("{direct}{untried}")),
+                advised: only_direct.is_some() && !is_exposed && situation.mode == Mode::Recovery,
+                ..answer("direct")
+            });
+        }
+        let official_lacks = (!lacks.is_empty()).then(|| {
+            format!(
+                "Repair this before a restore by the official route: {}",
+                lacks.join("; ")
+            )
+        });
+        let warning = official_lacks
+            .iter()
+            .chain(&self.wrong_log_file)
+            .joined(". ");
+        let outputs = OfferOutputs {
+            plans: situation.choices(),
+            routes,
+            warning: (!warning.is_empty()).then_some(warning),
+            official_lacks,
             inventory_differs: self.inventory_differs.then_some(true),
             other_log: self.other_log,
             no_log_file: (!self.without_log_file.is_empty()).then(|| format!(
@@ -302,31 +357,11 @@ impl RouteFacts {
                 self.without_log_file.iter().joined(", ")
             )),
             wrong_log_file: self.wrong_log_file,
-            little_memory: self.little_memory,
             new_dirs: self.new_hosts,
             new_hosts,
             obstacle: obstacle
                 .map(|why| format!("{lead}: {}", text::truncate(&why, OBSTACLE_WIDTH, '…'))),
-            official: if official_fails.is_some() {
-                "it fails its checks"
-            } else {
-                "Aurora's own procedure"
-            }
-            .to_owned(),
-            direct: direct.to_owned()
-                + &text_if(
-                    super::risks::is_untried(self.release.as_deref()),
-                    "; never run with this release",
-                ),
-            recommended: only_direct.filter(|_| !is_exposed),
             no_login: self.no_login.or(self.login_doubt),
-            official_lacks: (!lacks.is_empty()).then(|| {
-                format!(
-                    "Repair this before a restore by the official route: {}",
-                    lacks.join("; ")
-                )
-            }),
-            too_large,
         };
         Report::passes(seen).with_outputs(outputs.into())
     }
@@ -336,14 +371,31 @@ impl RouteFacts {
 mod tests {
     use super::*;
 
+    fn outputs_of(facts: RouteFacts) -> OfferOutputs {
+        let situation = Situation {
+            verdict: VerdictOutputs::default(),
+            frameworks: None,
+            plans: None,
+            has_backup: true,
+            mode: Mode::Recovery,
+            is_practice: false,
+            is_unattended: false,
+        };
+        OfferOutputs::read(&facts.report(&situation).outputs)
+    }
+
+    fn recommends_direct(outputs: &OfferOutputs) -> bool {
+        outputs.routes.iter().any(|route| route.advised)
+    }
+
     #[test]
     fn an_unreadable_backup_is_shown_with_the_diagnosis_and_changes_no_route() {
         let facts = RouteFacts {
             unreadable: Some("chown".to_owned()),
             ..RouteFacts::default()
         };
-        let outputs = Outputs::read(&facts.report().outputs);
-        assert_eq!(outputs.recommended, None);
+        let outputs = outputs_of(facts);
+        assert!(!recommends_direct(&outputs));
         assert_eq!(
             outputs.obstacle.unwrap(),
             "To repair for the official route: chown"
@@ -359,7 +411,7 @@ mod tests {
                 direct_fails: fails,
                 ..RouteFacts::default()
             };
-            Outputs::read(&facts.report().outputs).obstacle.unwrap()
+            outputs_of(facts).obstacle.unwrap()
         });
         assert_eq!(
             obstacles,
@@ -384,7 +436,7 @@ mod tests {
                 backup_bytes: u64::from(is_large) << 28,
                 ..RouteFacts::default()
             };
-            Outputs::read(&facts.report().outputs).recommended.is_some()
+            recommends_direct(&outputs_of(facts))
         });
         assert_eq!(recommended.collect::<Vec<_>>(), [1, 1 + 8, 1 + 4 + 8]);
     }
