@@ -42,19 +42,18 @@ routes:
   - { id: direct, when: chose_direct_route }
   - { id: official }
 
-# A file's first digit is its phase in the table above. The six ids and titles here are only for programs.
 phases:
-  - id: look
-    title: Diagnose
+  - id: prepare
+    title: Prepare
     steps:
       - include: aurora-restore-from-backup/1.1-look-at-the-cluster.yaml
       - include: aurora-restore-from-backup/1.2-choose-how-to-recover.yaml
       - include: aurora-restore-from-backup/1.3-check-before-the-stop.yaml
       - include: common/configuration-management.yaml
-  - id: prepare
-    title: Stop
-    steps:
       - include: aurora-restore-from-backup/1.4-stop-the-schedulers.yaml
+  - id: assess
+    title: Assess log damage
+    steps:
       - include: aurora-restore-from-backup/2.1-check-every-replica.yaml
       - include: aurora-restore-from-backup/2.2-recover-the-log-or-not.yaml
         when: can_recover_log
@@ -63,9 +62,6 @@ phases:
       # From here on, the route is known.
       - include: aurora-restore-from-backup/rare/the-log-is-given-up.yaml
         route: [official, direct]
-  - id: assess
-    title: New log
-    steps:
       - include: aurora-restore-from-backup/official/2.3-isolate-from-mesos.yaml
         route: official
       - include: aurora-restore-from-backup/official/2.4-rename-the-old-logs.yaml
@@ -101,8 +97,9 @@ phases:
         when: has_stopped
       - include: aurora-restore-from-backup/4.2-start-the-schedulers.yaml
       - include: aurora-restore-from-backup/4.3-check-the-result.yaml
+  # The end of the clean-up only reads, and a failed check is its result.
   - id: end
-    title: Check
+    title: Clean up
     serves: true
     steps:
       - include: aurora-restore-from-backup/4.4-is-the-cluster-up.yaml

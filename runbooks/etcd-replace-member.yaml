@@ -76,8 +76,8 @@ host_columns:
     after: { seen: { from: seen, list: rows, show: [data] }, aside: renamed, start: copied }
 
 phases:
-  - id: look
-    title: Check
+  - id: prepare
+    title: Prepare
     steps:
       - id: members
         title: Check every member
@@ -333,7 +333,7 @@ phases:
             say: the cluster has its quorum
 
   - id: end
-    title: Final check
+    title: Clean up
     serves: true
     steps:
       - id: serves

@@ -172,8 +172,8 @@ host_columns:
       start: "{{ outputs.after.revision }}"
 
 phases:
-  - id: look
-    title: Check
+  - id: prepare
+    title: Prepare
     steps:
       - id: members
         title: Check every member
@@ -495,9 +495,6 @@ phases:
 
       - include: common/configuration-management.yaml
 
-  - id: stop
-    title: Stop
-    steps:
       - id: stop
         title: Stop every member
         leaves: Every member is stopped. No data is changed yet.
@@ -557,6 +554,9 @@ phases:
           - service: { held: { service: etcd, beside: "{{ host.data_dir }}" } }
             say: a file next to its data says not to start it
 
+  - id: assess
+    title: Assess the damage
+    steps:
       - id: logs
         title: Find the most up-to-date log
         why: After a crash, the last confirmed writes are in the log, but not yet marked as committed.
@@ -1155,8 +1155,9 @@ phases:
         do:
           - undo: everything
 
+  # The end of the clean-up only reads, and a failed check is its result.
   - id: end
-    title: Final check
+    title: Clean up
     serves: true
     steps:
       - id: serves

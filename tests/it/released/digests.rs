@@ -84,7 +84,7 @@ fn the_digest_of_a_shipped_runbook_covers_its_revision_and_the_site_but_not_its_
     let original = digest("", "", 1, Mode::Recovery);
     assert_ne!(digest("", "", 2, Mode::Recovery), original);
     assert_ne!(digest("", "", 1, Mode::Training), original);
-    let second_phase = "    title: Stop\n    steps:\n";
+    let second_phase = "    title: Assess log damage\n    steps:\n";
     let new_step = format!(
         "{second_phase}      - {{ title: New, danger: reads, confirm: key, why: '{{{{ cluster.outside }}}}' }}\n"
     );
