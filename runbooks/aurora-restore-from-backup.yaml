@@ -122,6 +122,9 @@ conditions:
     say: Aurora is older than 0.9
     text: "{{ cluster.version }}"
     is: ["0.5.0", "0.5.1", "0.6.0", "0.6.1", "0.7.0", "0.7.1", "0.8.0", "0.8.1"]
+  waits_for_gc:
+    say: a GC executor has tasks to kill
+    all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }]
   has_old_mesos:
     any: [never_reconciles, { text: "{{ cluster.version }}", is: ["0.9.0", "0.9.1", "0.10.0", "0.11.0", "0.12.0"] }]
   blocks_traffic: { say: you chose to block traffic, all: [{ text: "{{ inputs.block_traffic }}", is: ["yes"] }, has_firewall] }
@@ -361,7 +364,7 @@ defaults:
     connect: "{{ cluster.zookeeper }}"
     path: "{{ cluster.log_group_path }}"
   vars: { url: "{{ host.api_url }}" }
-  verdict: { quorum: "{{ cluster.quorum }}", frameworks: frameworks }
+  verdict: { quorum: "{{ cluster.quorum }}", frameworks: frameworks, running: before, flapping: "no", messages: "no", damaged: "no" }
 
 reword:
   - from: " --bypass-leader-redirect"

@@ -184,7 +184,6 @@ steps:
     - verdict:
         replicas: replicas
         logs: logs
-        running: before
         watched: watched
         flapping: "{{ inputs.flapping }}"
         messages: "{{ inputs.messages }}"

@@ -37,7 +37,6 @@
         replicas: stopped
         earlier: verdict
         logs: logs
-        running: before
         flapping: "{{ inputs.flapping }}"
         messages: "{{ inputs.messages }}"
         damaged: "{{ inputs.damaged }}"

@@ -94,14 +94,7 @@
   by_hand: Compare what you read in the directories.
   danger: reads
   do:
-    - verdict:
-        replicas: last
-        running: before
-        brought_back: final
-        flapping: "no"
-        messages: "no"
-        damaged: "no"
-        stopped: true
+    - verdict: { replicas: last, brought_back: final, stopped: true }
       register: meant
 
 - include: rare/one-replica-is-bad.yaml

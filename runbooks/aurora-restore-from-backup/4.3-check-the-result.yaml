@@ -1,14 +1,10 @@
 # Clean up: check the result. Wait for the first reconciliation, count what was lost, and write new backups.
 
 conditions:
-  waits_for_gc:
-    say: a GC executor has tasks to kill
-    all: [never_reconciles, { not: { text: "{{ outputs.doomed.kills }}", is: ["0"] } }]
   cannot_back_up:
     say: Firstlight cannot have a backup written
     all: [{ any: [chose_direct_route, keeps_recovered_log] }, { text: "{{ outputs.options.no_login }}", known: true }]
-  can_write_backup: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
-  has_fresh_backup: { say: a new backup was written, text: "{{ outputs.fresh.scheduler_backup_success }}", known: true }
+  has_fresh_backup: { say: a new backup was written, all: [has_restored, { text: "{{ outputs.fresh.backups }}", known: true }] }
 
 steps:
 - id: sweep-time
@@ -55,11 +51,11 @@ steps:
 
 - id: fresh-backup
   title: Write a backup of the restored state
-  why: If the log is lost again during the wait, the newest backup must not be one from before the restore.
+  why: If the log is lost again, the newest backup must not be one from before this recovery.
   expect: The counter of successful backups goes up.
   by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
   on: { host: "{{ outputs.recovered.name }}" }
-  when: { all: [has_restored, can_write_backup] }
+  when: { say: a scheduler is active, not: { text: "{{ outputs.recovered.name }}", is: [""] } }
   danger: changes
   confirm: key
   with: start-normal
@@ -70,7 +66,7 @@ steps:
   do:
     - aurora: { backup: {} }
   gates:
-    - vars: { at_least: { scheduler_backup_success: 1 } }
+    - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
       register: fresh
       say: a backup was written
 
@@ -99,19 +95,6 @@ steps:
       say: the first implicit reconciliation has run
       every: 2s
       within: 45min
-
-- id: gc-later
-  title: Leave the unknown tasks to the GC executor
-  why: Up to 0.8, each agent kills them at a time of its own. Firstlight does not wait for that.
-  expect: The last page lists the predicted kills, and says when they come.
-  by_hand: In an hour, compare the master's running tasks with the list from before the commit.
-  on: { host: "{{ outputs.last_leader.name }}" }
-  when: { all: [runs_to_the_end, waits_for_gc] }
-  danger: reads
-  may_skip: true
-  reminder: "Later, run `firstlight doctor {{ cluster.name }}`: it names the tasks that Aurora has yet to kill or restart. The time is unknown: {{ outputs.sweep.why_unknown }}."
-  do:
-    - { sweep: {}, register: sweep }
 
 - id: compare
   title: Check what was lost
@@ -177,26 +160,6 @@ steps:
   do:
     - { backups: {}, register: latest }
     - { same_state: { before: replayed, backups: latest }, register: trained }
-
-- id: recovered-backup
-  title: Write a backup of the recovered state
-  why: The next recovery then starts from here.
-  expect: The counter of successful backups goes up.
-  by_hand: aurora_admin scheduler_backup_now {{ cluster.name }}
-  on: { host: "{{ outputs.recovered.name }}" }
-  when: { all: [ends_recovered, can_write_backup] }
-  danger: changes
-  confirm: key
-  with: start-normal
-  may_skip: true
-  idempotent: true
-  timeout: 300s
-  undo: { unneeded: "another backup does no harm" }
-  do:
-    - aurora: { backup: {} }
-  gates:
-    - serving_leader: { more_backups_than: "{{ outputs.recovered.backups }}" }
-      say: a backup was written
 
 # The route `recovered-log` ends early, so it always keeps the old logs.
 - id: purge

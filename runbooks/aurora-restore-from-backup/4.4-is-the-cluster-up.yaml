@@ -68,7 +68,7 @@ steps:
   title: Find out when the next reconciliation comes
   why: >-
     The schedulers started with another log, and this session does not wait for their first implicit
-    reconciliation. It kills every task that is not in this log.
+    reconciliation. It kills every task that is not in this log. Up to Aurora 0.8, each agent kills them at a time of its own.
   expect: The time. The last page shows it, and whom to tell.
   by_hand: |-
     # The time of registration is in /state of {{ cluster.master_url }}. Add two flags of the scheduler:
@@ -76,7 +76,7 @@ steps:
   on: { host: "{{ outputs.leads.name }}" }
   when:
     all:
-      - { say: the procedure has ended early, not: runs_to_the_end }
+      - any: [{ say: the procedure has ended early, not: runs_to_the_end }, waits_for_gc]
       - { any: [has_restored, { say: the kills were predicted, text: "{{ outputs.unknown.kills }}", known: true }] }
       - has_leader
   danger: reads

@@ -18,5 +18,5 @@
   by_hand: Compare what you read in the directories.
   danger: reads
   do:
-    - verdict: { replicas: hand_copies, running: before, brought_back: final, flapping: "no", messages: "no", damaged: "no", stopped: true }
+    - verdict: { replicas: hand_copies, brought_back: final, stopped: true }
       register: by_hand

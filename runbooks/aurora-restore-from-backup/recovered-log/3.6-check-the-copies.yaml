@@ -17,14 +17,7 @@ steps:
   by_hand: Compare what you read in the directories.
   danger: reads
   do:
-    - verdict:
-        replicas: copies
-        running: before
-        brought_back: final
-        flapping: "no"
-        messages: "no"
-        damaged: "no"
-        stopped: true
+    - verdict: { replicas: copies, brought_back: final, stopped: true }
       register: copied
 
 - id: copies-hold
