@@ -28,16 +28,15 @@ pub use flags::{
     handed::FlagsEvaluation,
     supervisor::supervisor_programs,
 };
-pub use leaders::leader::advertised_scheduler;
 pub use leaders::leadership::LeaderWatch;
 pub use leaders::serverset::Presence;
-pub use log::replica::{ReplicaStatus, replica_evidence};
-pub use remote_check::{read_replica_with_digests, serve_helper_request};
+pub use log::replica::ReplicaStatus;
+pub use remote_check::serve_helper_request;
 pub use schedulers::live_scheduler;
 pub use schedulers::log_lines::start_error;
 pub use schedulers::reach::{admin_tool, client_options};
 pub use tasks::frameworks;
-pub use tasks::master::master_state;
+pub use tasks::master::{fetch_shared as shared_master_state, master_state};
 
 actions::kinds! {
     system: Some("Aurora and Mesos"),

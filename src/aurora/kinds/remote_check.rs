@@ -12,7 +12,6 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout_at;
 
 use crate::{
     LogLines, Replica,
@@ -137,26 +136,6 @@ pub(super) async fn read(context: &Context<'_>, probe: FileProbe) -> FileReport 
     let mut result = check_here(context, &probe).await;
     result.report.details.extend(fallback_note);
     result
-}
-
-/// Reads a replica outside a session, with digests of its values to compare several replicas.
-pub async fn read_replica_with_digests(
-    env: &Environment,
-    name: &HostName,
-    replica: Replica,
-    timeout: Duration,
-) -> (Report, Option<Vec<u8>>) {
-    let earlier_outputs = EarlierOutputs::default();
-    let context = match env.host(name) {
-        Ok(host) => Context::new(env, name, host, &earlier_outputs, timeout),
-        Err(why) => return (Report::unknown(why), None),
-    };
-    let reading = read(&context, FileProbe::Compared(replica));
-    let Ok(result) = timeout_at(context.deadline, reading).await else {
-        let why = format!("it could not be read within {} s", timeout.as_secs());
-        return (Report::unknown(why), None);
-    };
-    (result.report, result.values)
 }
 
 /// Runs the check on the host of the context.

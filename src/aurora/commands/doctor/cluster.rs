@@ -2,31 +2,26 @@
 
 use std::time::Duration;
 
-use super::{Schedulers, readiness, tasks};
+use super::{START, Schedulers, readiness, tasks};
 use crate::doctor::{
-    CHECK_TIMEOUT, Doctor,
+    Doctor,
     check_up::{CheckKind, CheckRow, CheckState, Readiness, RowReason, UsableBackup},
-};
-use actions::{
-    ensemble::{EnsembleError, read_serverset},
-    ensemble_access,
+    runbook_checks,
 };
 use aurora::{
     flags::TimeAmount,
     impact::LiveSide,
-    leader::LeaderObservation,
     mesos::state::{FrameworkStatus, MasterState},
-    vars::SchedulerLifecycle,
 };
 use aurora_kinds::outputs::LogGroupOutputs;
 use aurora_kinds::{
-    LogGroup, Presence, Serverset, advertised_scheduler, backup_paths_in, backup_report_of,
-    client::mesos::fetch_first_state,
+    Leader, LogGroup, backup_paths_in, backup_report_of,
+    frameworks::{OrphanShare, Orphans},
     plans::{backup_soundness, best_backup, size_warning},
 };
 use logs::replog::group_size;
 use runbook::output::Output as _;
-use runbook::{model::HostName, text::Text};
+use runbook::{model::LOCAL, text::Text};
 use session::Finding;
 use session::plans::Soundness;
 use text::{clean, words};
@@ -37,35 +32,28 @@ const BACKUP_INTERVAL: Duration = Duration::from_hours(1);
 const BACKUPS_READ_MAX: usize = 3;
 const BACKUP_ADVICE: &str = "list all with `firstlight backup list`. If a scheduler leads, make one with `aurora_admin scheduler_backup_now`";
 
-/// The advice for a cluster without a leader, unless a session is at work on it.
-const LEADERLESS: &str = "without a leader nothing is scheduled: `firstlight log scan` shows why leaders end, and \
-                          `firstlight start --cluster NAME` recovers a lost replicated log";
-
-/// The advice if ZooKeeper does not name the leader. A leader announces itself after it has registered with Mesos.
-const NOT_ADVERTISED: &str = "clients find the leader through ZooKeeper. Check again in a minute; if nothing has changed, \
-                              see why with `firstlight log scan`";
-
 /// Adds the rows, and returns the cost of restoring the newest backup that is safe, and the master's answer.
 pub(super) async fn check(
     doctor: &Doctor,
-    names: &[HostName],
     schedulers: &Schedulers,
+    master_state: Option<Result<MasterState, String>>,
+    orphans: Option<Orphans>,
     rows: &mut Vec<CheckRow>,
 ) -> (Readiness, LiveSide) {
     let ensemble = doctor
         .cluster_var("zookeeper")
         .filter(|connect| connect != "none");
-    rows.push(check_scheduler_count(doctor, names.len()));
-    if let Some((connect, path)) = ensemble.clone().zip(doctor.cluster_var("log_group_path")) {
-        rows.push(registered(doctor, names.len(), connect, path).await);
+    let count = doctor.inventory().hosts_of(&super::GROUP.into()).len();
+    rows.push(check_scheduler_count(doctor, count));
+    if let Some((connect, path)) = ensemble.zip(doctor.cluster_var("log_group_path")) {
+        rows.push(registered(doctor, count, connect, path).await);
     }
-    let election = ensemble.zip(doctor.cluster_var("serverset_path"));
-    rows.push(leader(doctor, names, schedulers, election).await);
+    rows.push(leader(doctor).await);
+    rows.extend(orphans.as_ref().map(orphans_row));
 
-    let (master, mut live) = master(doctor).await;
+    let (master, mut live) = master(master_state);
     live.at_ms = Some(jiff::Timestamp::now().as_millisecond());
-    rows.extend(super::frameworks::row(doctor, schedulers, &mut live).await);
-    let (backups, newest) = backups(doctor, names, schedulers, &live).await;
+    let (backups, newest) = backups(doctor, schedulers, &live).await;
     let impact = readiness::predict(doctor, newest.as_ref(), &live).await;
     rows.push(
         match impact.as_ref().ok().and_then(|impact| impact.stops.first()) {
@@ -86,18 +74,25 @@ pub(super) async fn check(
     )
 }
 
-/// Asks the Mesos master, and returns its answer, too.
-async fn master(doctor: &Doctor) -> (CheckRow, LiveSide) {
-    let Some(url) = doctor.cluster_var("master_url") else {
-        let why = "the inventory has no master_url";
-        return (
-            CheckKind::Master.unknown(why),
-            LiveSide::without_answers(why),
-        );
+fn orphans_row(orphans: &Orphans) -> CheckRow {
+    let advice = match orphans.share {
+        OrphanShare::Most => format!("{} with `{START}`", orphans.advice()),
+        OrphanShare::Few | OrphanShare::Many => orphans.advice().to_owned(),
     };
-    match fetch_first_state(&url, &doctor.inventory().api, CHECK_TIMEOUT * 3).await {
-        Ok(state) => (judge_master(&state), LiveSide::from_master(state)),
-        Err(why) => {
+    CheckKind::Tasks.bad(orphans.describe()).with_advice(advice)
+}
+
+fn master(answer: Option<Result<MasterState, String>>) -> (CheckRow, LiveSide) {
+    match answer {
+        None => {
+            let why = "the inventory has no master_url";
+            (
+                CheckKind::Master.unknown(why),
+                LiveSide::without_answers(why),
+            )
+        }
+        Some(Ok(state)) => (judge_master(&state), LiveSide::from_master(state)),
+        Some(Err(why)) => {
             let advice = "correct master_url or the login, or fix the master. A restore works without it, but only \
                           the master knows which tasks run";
             let row = CheckKind::Master.bad(why).with_advice(advice);
@@ -133,10 +128,14 @@ fn judge_master(state: &MasterState) -> CheckRow {
     }
 }
 
+pub(super) fn quorum(doctor: &Doctor) -> Option<usize> {
+    doctor.cluster_var("quorum")?.trim().parse().ok()
+}
+
 /// Compares the number of schedulers with the quorum. A restore would not stop a scheduler that is missing in the
 /// inventory.
 fn check_scheduler_count(doctor: &Doctor, count: usize) -> CheckRow {
-    let Ok(quorum) = doctor.cluster_var("quorum").unwrap_or_default().parse() else {
+    let Some(quorum) = quorum(doctor) else {
         return CheckKind::Replicas.unknown("the inventory has no quorum");
     };
     let needed = group_size(quorum);
@@ -168,123 +167,36 @@ async fn registered(doctor: &Doctor, count: usize, connect: String, path: String
         .with_advice(advice)
 }
 
-/// Returns the leader that ZooKeeper advertises, by its name in the inventory.
-async fn advertised_leader(
-    doctor: &Doctor,
-    names: &[HostName],
-    connect: &str,
-    path: &str,
-) -> LeaderObservation {
-    let access = match ensemble_access(doctor.inventory(), connect) {
-        Ok(access) => access,
-        Err(error) => return LeaderObservation::Unknown(error.to_string()),
+/// Makes the check with which a session ends.
+async fn leader(doctor: &Doctor) -> CheckRow {
+    let check = match runbook_checks::gate::<Leader>(doctor, &LOCAL.into(), "one-leads") {
+        Ok(check) => check,
+        Err(why) => return CheckKind::Leader.unknown(why),
     };
-    match read_serverset(&access, path, CHECK_TIMEOUT / 2).await {
-        Ok(nodes) => advertised_scheduler(&doctor.env, names, &nodes).await,
-        Err(EnsembleError::NoPath { .. }) => LeaderObservation::Nobody,
-        Err(error) => LeaderObservation::Unknown(error.to_string()),
-    }
-}
-
-/// Checks that exactly one scheduler leads, by its own answer and in ZooKeeper.
-async fn leader(
-    doctor: &Doctor,
-    names: &[HostName],
-    schedulers: &Schedulers,
-    election: Option<(String, String)>,
-) -> CheckRow {
-    let advertised = match &election {
-        Some((connect, path)) => advertised_leader(doctor, names, connect, path).await,
-        None => LeaderObservation::Nobody,
-    };
-    let mut leaders = Vec::new();
-    for (name, scheduler) in schedulers {
-        if let Some(vars) = &scheduler.vars
-            && vars.lifecycle().is_ok_and(SchedulerLifecycle::is_leading)
-        {
-            leaders.push(name.as_str());
+    let report = doctor.check_here(check.into()).await;
+    let advice = match report.finding {
+        Finding::Unknown => {
+            "repair what does not answer. A cluster with a leader needs no restore".to_owned()
         }
-    }
-    match (leaders.as_slice(), advertised) {
-        (_, LeaderObservation::NotInInventory(name)) => {
-            let summary = format!(
-                "{} is advertised as the leader, but is not in the inventory",
-                clean::line(name)
-            );
-            CheckKind::Leader.bad(summary).with_advice(format!(
-                "add it to the inventory, or a restore does not stop it. Find it with `firstlight discover {} --out -`",
-                doctor.inventory().cluster
-            ))
-        }
-        ([leader], _) => match election {
-            Some((connect, path)) => check_advertised(doctor, leader, connect, path).await,
-            None => CheckKind::Leader.good(format!("{leader} leads")),
-        },
-        _ if schedulers
-            .values()
-            .all(|scheduler| scheduler.vars.is_none()) =>
-        {
-            CheckKind::Leader.unknown("no scheduler answers")
-        }
-        ([], LeaderObservation::Leader(name)) => CheckKind::Leader
-            .bad(format!(
-                "{name} is advertised as the leader, but does not answer as one"
-            ))
-            .with_advice(format!(
-                "check first whether {name} runs: a cluster with a leader needs no restore"
-            )),
-        ([], LeaderObservation::Unknown(why)) => CheckKind::Leader
-            .unknown(format!(
-                "no scheduler that answers leads; ZooKeeper: {}",
-                clean::line(why)
-            ))
-            .with_advice("fix ZooKeeper first: schedulers elect their leader there"),
-        ([], _) => CheckKind::Leader
-            .bad("there is no leader")
-            .with_advice(LEADERLESS)
-            .with_reason(RowReason::NotServing),
-        _ => CheckKind::Leader
-            .bad(format!("several schedulers lead: {}", leaders.join(", ")))
-            .with_advice(LEADERLESS)
-            .with_reason(RowReason::NotServing),
-    }
-}
-
-async fn check_advertised(
-    doctor: &Doctor,
-    leader: &str,
-    connect: String,
-    path: String,
-) -> CheckRow {
-    let only_one = Serverset {
-        connect: Text(connect),
-        path: Text(path),
-        member: None,
-        is: Presence::Only,
+        Finding::Holds | Finding::Fails => format!(
+            "check again in a minute. Then `firstlight log scan` shows why leaders end, and `{START}` has the whole diagnosis"
+        ),
     };
-    let report = doctor.check_here(only_one.into()).await;
-    let does = match report.finding {
-        Finding::Holds => "leads",
-        Finding::Fails => "is elected, but not serving",
-        Finding::Unknown => "is elected",
-    };
-    let summary = format!("{leader} {does}; {}", report.seen);
     CheckKind::Leader
-        .row(report.finding.into(), summary)
-        .with_advice(NOT_ADVERTISED)
+        .row(report.finding.into(), report.seen)
+        .with_advice(advice)
         .with_reason(RowReason::NotServing)
 }
 
 /// Finds the backup that a session would recommend without a log. Each scheduler has only the backups that it wrote.
 async fn backups(
     doctor: &Doctor,
-    names: &[HostName],
     schedulers: &Schedulers,
     live: &LiveSide,
 ) -> (CheckRow, Option<UsableBackup>) {
     let (mut found, mut judged, mut limit) = (Vec::new(), Vec::new(), None);
     let mut problems = Vec::new();
-    for name in names {
+    for name in schedulers.keys() {
         let Some(dir) = doctor.inventory().host_text(name, "backup_dir") else {
             problems.push(format!("; {name}: the inventory has no backup_dir"));
             continue;

@@ -1,6 +1,6 @@
 //! Warns of a log that was deleted under a running scheduler. Its files are lost when that process ends.
 
-use super::START;
+use super::{START, Schedulers};
 use crate::doctor::{
     CHECK_TIMEOUT, CheckedHost,
     check_up::{CheckKind, CheckRow, CheckState, RowReason},
@@ -13,20 +13,32 @@ use session::EarlierOutputs;
 
 const SEE_WARNING: &str = "change nothing here, and keep the scheduler running: see the first row";
 
-/// `log` is the row of the files that still exist.
-pub(super) async fn row(target: &CheckedHost, log: &CheckRow) -> Option<CheckRow> {
+pub(super) async fn read(target: &CheckedHost) -> Option<Result<HeldFiles, String>> {
     let (env, earlier) = (&target.doctor.env, EarlierOutputs::new());
     let host = env.host(&target.name).ok()?;
     let context = Context::new(env, &target.name, host, &earlier, CHECK_TIMEOUT);
-    match held_files(&context, &target.var("log_dir")?).await {
-        Ok(held) => judge(&held, log.state),
-        Err(_) if log.state == CheckState::Well => None,
-        Err(why) => {
-            Some(CheckKind::Log.unknown(String::from(why)).with_advice(
+    Some(
+        held_files(&context, &target.var("log_dir")?)
+            .await
+            .map_err(String::from),
+    )
+}
+
+/// `others` has the rows of the files that still exist, with their verdict.
+pub(super) fn rows(schedulers: &Schedulers, others: &[CheckRow]) -> Vec<CheckRow> {
+    let rows = schedulers.iter().filter_map(|(host, scheduler)| {
+        let is_log = |row: &&CheckRow| row.check == CheckKind::Log && row.is_on_host(&host.0);
+        let log = others.iter().find(is_log)?.state;
+        let row = match scheduler.deleted.as_ref()? {
+            Ok(held) => judge(held, log)?,
+            Err(_) if log == CheckState::Well => return None,
+            Err(why) => CheckKind::Log.unknown(why.clone()).with_advice(
                 "before you stop its scheduler, look for deleted files in /proc/PID/fd",
-            ))
-        }
-    }
+            ),
+        };
+        Some(row.on_host(&host.0))
+    });
+    rows.collect()
 }
 
 fn judge(held: &HeldFiles, log: CheckState) -> Option<CheckRow> {

@@ -7,7 +7,6 @@ use crate::doctor::{
 };
 use actions::kinds::Files;
 use aurora_kinds::NewLog;
-use logs::replog::verdict::ReplicaEvidence;
 use runbook::kind::{Kind, LaterAction};
 use session::{ActionPrediction, Cause, Finding};
 
@@ -30,11 +29,7 @@ const ROWS: [(CheckKind, &str, &str); 3] = [
     ),
 ];
 
-pub(super) async fn rows(
-    target: &CheckedHost,
-    plans: &[Plans],
-    replica: Option<&ReplicaEvidence>,
-) -> Vec<CheckRow> {
+pub(super) async fn rows(target: &CheckedHost, plans: &[Plans], is_missing: bool) -> Vec<CheckRow> {
     let mut actions: Vec<&Kind> = Vec::new();
     let later = plans.iter().flat_map(|plans| &plans.0);
     for kind in later
@@ -52,10 +47,7 @@ pub(super) async fn rows(
         predictions.push(target.doctor.predict(&target.name, kind).await);
     }
     // A restore needs no old log, so no plan refuses this. It is still a finding.
-    if let Some(summary) = replica.and_then(|replica| replica.summary.as_ref())
-        && !summary.exists
-        && let Some(dir) = target.var("log_dir")
-    {
+    if is_missing && let Some(dir) = target.var("log_dir") {
         let why = format!("{dir} does not exist");
         predictions.push(ActionPrediction::new(Finding::Fails, why));
     }

@@ -1,18 +1,18 @@
-//! `doctor` for Aurora. Every check that a restore makes comes from its runbook. [`scheduler_host`], [`scheduler`] and
-//! [`cluster`] add those that no step makes, such as clocks.
+//! `doctor` for Aurora. Every check that a restore makes comes from its runbook, and [`diagnosis`] runs the kinds that
+//! judge the log and the frameworks. [`scheduler_host`], [`scheduler`] and [`cluster`] add what no step checks, such as clocks.
 
 mod blocked_starts;
 mod can_start;
 mod cluster;
 mod deleted_log;
-mod frameworks;
+mod diagnosis;
 mod log_place;
+mod log_rows;
 mod login;
 pub mod readiness;
 mod scheduler;
 mod scheduler_host;
 mod scheduler_log;
-mod stale_replicas;
 mod tasks;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -24,12 +24,14 @@ use crate::doctor::{
     host::{self, CheckedHost},
     plans,
 };
-use actions::StartBlock;
+use actions::{StartBlock, kinds::files::HeldFiles};
 use aurora::vars::Vars;
-use aurora_kinds::{client::ClientOptions, client_options};
+use aurora_kinds::{client::ClientOptions, client_options, outputs::ReplicaOutputs};
 use blocked_starts::may_be_changed_by_session;
+use diagnosis::Examiner;
 use logs::replog::verdict::{ReplicaEvidence, STALE_ADVICE};
-use runbook::{inventory::HelperSource, model::HostName};
+use runbook::{inventory::HelperSource, model::HostName, output::Output as _};
+use session::Report;
 
 /// The command for a restore. In advice, `NAME` is replaced with the cluster.
 const START: &str = "firstlight start --cluster NAME";
@@ -60,7 +62,10 @@ pub fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> ReturnedHostPr
 
 /// The findings on a scheduler's host that are compared with those of the others.
 struct SchedulerFacts {
-    replica: Option<ReplicaEvidence>,
+    /// The result of `replica`.
+    log: Option<Report>,
+    /// The files of the log that were deleted, and are still open.
+    deleted: Option<Result<HeldFiles, String>>,
     /// The scheduler's `/vars`, if it answers.
     vars: Option<Vars>,
     /// The file that blocks the scheduler's start, or why it is unknown.
@@ -68,15 +73,10 @@ struct SchedulerFacts {
 }
 
 impl SchedulerFacts {
-    fn framework_id(&self) -> Option<&str> {
-        self.replica
-            .as_ref()?
-            .summary
-            .as_ref()?
-            .content
-            .held
-            .framework_id
-            .as_deref()
+    /// `None` if its log could not be read.
+    fn replica(&self, host: &str) -> Option<ReplicaEvidence> {
+        let read = ReplicaOutputs::read(&self.log.as_ref()?.outputs);
+        Some(ReplicaEvidence::new(host.to_owned(), Some(read.summary?)))
     }
 }
 
@@ -86,20 +86,31 @@ type Schedulers = BTreeMap<HostName, SchedulerFacts>;
 pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> CheckUp {
     let inventory = doctor.inventory();
     let names = inventory.hosts_of(&GROUP.into());
-    let (mut of_hosts, schedulers) = host::check_each(doctor, &names, check_scheduler).await;
+    let examiner = match Examiner::new(doctor) {
+        Ok(examiner) => Arc::new(examiner),
+        Err(error) => {
+            let row =
+                CheckKind::Log.unknown(format!("no temporary directory can be made: {error}"));
+            rows.push(row.with_advice("set TMPDIR to a directory that you can write"));
+            return CheckUp::new(&inventory.cluster, rows);
+        }
+    };
+    let check = |target| check_scheduler(target, examiner.clone());
+    let (mut of_hosts, schedulers) = host::check_each(doctor, &names, check).await;
     let (of_sessions, has_begun) = active_session::rows(doctor).await;
     rows.extend(of_sessions);
-    let (readiness, live) = cluster::check(doctor, &names, &schedulers, &mut rows).await;
+    let found = examiner.diagnose(doctor, &schedulers).await;
+    let (readiness, live) =
+        cluster::check(doctor, &schedulers, found.master, found.orphans, &mut rows).await;
     rows.extend(missing_helper(&inventory.ssh.helper));
     rows.extend(crate::doctor::runbook_checks::missing_hosts(doctor).await);
     can_start::add_rows(doctor, &mut of_hosts).await;
-    // No other finding may reword these warnings.
-    let (deleted, of_hosts): (Vec<_>, Vec<_>) = of_hosts
-        .into_iter()
-        .partition(|row| row.reason == Some(RowReason::DataOnlyOpen));
     rows.extend(of_hosts);
     login::drop_untested(&mut rows);
-    stale_replicas::compare(doctor, &names, &schedulers, &live, &mut rows);
+    let quorum = cluster::quorum(doctor).unwrap_or(usize::MAX);
+    log_rows::apply(&found.verdict, quorum, &schedulers, &live, &mut rows);
+    // They are added last, because no other finding may reword them.
+    let deleted = deleted_log::rows(&schedulers, &rows);
     if has_begun {
         active_session::explain(&mut rows, may_be_changed_by_session);
     }
@@ -137,10 +148,13 @@ pub async fn check_aurora(doctor: &Arc<Doctor>, mut rows: Vec<CheckRow>) -> Chec
     }
 }
 
-async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts) {
+async fn check_scheduler(
+    target: CheckedHost,
+    examiner: Arc<Examiner>,
+) -> (Vec<CheckRow>, SchedulerFacts) {
     let plans = plans::of_host(&target);
-    let ((mut rows, replica), (of_scheduler, vars), block) = tokio::join!(
-        scheduler_host::rows(&target, &plans),
+    let ((mut rows, log), (of_scheduler, vars), block) = tokio::join!(
+        scheduler_host::rows(&target, &examiner, &plans),
         scheduler::rows(&target),
         blocked_starts::read(&target)
     );
@@ -159,8 +173,13 @@ async fn check_scheduler(target: CheckedHost) -> (Vec<CheckRow>, SchedulerFacts)
         rows.extend(of_inventory);
         rows.push(login);
     }
+    let deleted = match log {
+        Some(_) => deleted_log::read(&target).await,
+        None => None,
+    };
     let scheduler = SchedulerFacts {
-        replica,
+        log,
+        deleted,
         vars,
         start_block: block,
     };

@@ -1,10 +1,10 @@
 //! Checks a scheduler's host: its connection, its service and its files.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
-use super::{START, deleted_log, log_place, scheduler_log};
+use super::{START, diagnosis::Examiner, log_place, scheduler_log};
 use crate::{
     aurora_commands::survey::SERVICE,
     discover::connect::command_stdout,
@@ -17,15 +17,13 @@ use crate::{
     },
 };
 use actions::{kinds::Port, slow_start_warning};
-use aurora_kinds::{Flags, ReplicaStatus, read_replica_with_digests, replica_evidence};
+use aurora_kinds::{Flags, outputs::ReplicaOutputs};
 use hosts::Host;
-use logs::replog::verdict::ReplicaEvidence;
-use runbook::text::Text;
+use runbook::{output::Output as _, text::Text};
+use session::Report;
 
 /// Most commands that a session runs on one host at the same time.
 const PARALLEL_COMMANDS: usize = 8;
-/// Longest time for reading a replicated log, possibly over ssh.
-const LOG_READ_TIMEOUT: Duration = Duration::from_secs(90);
 /// Checks that are unknown while a host cannot be reached.
 const ON_HOST: [CheckKind; 10] = [
     CheckKind::User,
@@ -40,11 +38,12 @@ const ON_HOST: [CheckKind; 10] = [
     CheckKind::Inventory,
 ];
 
-/// Runs all checks on the host. Returns its replica of the log, too, for a comparison with the others.
+/// Runs all checks on the host. Also returns the reading of its log, which only the verdict on all hosts judges.
 pub(super) async fn rows(
     target: &CheckedHost,
+    examiner: &Examiner,
     plans: &[Plans],
-) -> (Vec<CheckRow>, Option<ReplicaEvidence>) {
+) -> (Vec<CheckRow>, Option<Report>) {
     let sudo = target.ssh().and_then(|ssh| ssh.sudo.as_deref());
     let (connection, user) = match target.connect(sudo).await {
         Ok(connected) => connected,
@@ -69,16 +68,16 @@ pub(super) async fn rows(
     let advice = format!("read its log. If the replicated log is lost, recover it with `{START}`");
     rows.push(target.service(SERVICE).await.with_advice(advice));
     rows.push(flags_file(target).await);
-    let (log, replica) = replica(target).await.unzip();
-    let replica = replica.flatten();
-    rows.extend(log_place::rows(target, plans, replica.as_ref()).await);
-    if let Some(log) = log {
-        rows.extend(deleted_log::row(target, &log).await);
-        rows.push(log);
-    }
+    let (log_row, log) = read_log(target, examiner).await.unzip();
+    let summary = log
+        .as_ref()
+        .and_then(|log| ReplicaOutputs::read(&log.outputs).summary);
+    let is_missing = summary.is_some_and(|summary| !summary.exists);
+    rows.extend(log_place::rows(target, plans, is_missing).await);
+    rows.extend(log_row);
     rows.push(target.tools(host).await);
     rows.push(prepared_master(target).await);
-    (rows, replica)
+    (rows, log)
 }
 
 /// Checks that one connection accepts as many commands as a session sends.
@@ -133,24 +132,12 @@ async fn flags_file(target: &CheckedHost) -> CheckRow {
     row.with_advice("correct the file or the inventory: cluster, quorum, directories and the real master address must be the same")
 }
 
-/// Checks the contents of the replicated log. Another row reports a missing directory.
-async fn replica(target: &CheckedHost) -> Option<(CheckRow, Option<ReplicaEvidence>)> {
+/// Another row reports an inventory without the directory.
+async fn read_log(target: &CheckedHost, examiner: &Examiner) -> Option<(CheckRow, Report)> {
     let dir = target.var("log_dir")?;
-    let request = aurora_kinds::Replica {
-        status: Some(ReplicaStatus::Voting),
-        sound: true,
-        ..aurora_kinds::Replica::at(&dir)
-    };
-    let (report, values) =
-        read_replica_with_digests(&target.doctor.env, &target.name, request, LOG_READ_TIMEOUT)
-            .await;
-    let replica = Some(replica_evidence(&target.name, &report.outputs, values))
-        .filter(|replica| replica.summary.is_some());
-    let advice = format!(
-        "judge all replicas with `{START}`, or copy {dir} to your machine for `firstlight log inspect`"
-    );
-    let row = CheckKind::Log.row(report.finding.into(), report.seen);
-    Some((row.with_advice(advice), replica))
+    let report = examiner.read_replica(&target.name, &dir).await;
+    let row = CheckKind::Log.row(report.finding.into(), report.seen.clone());
+    Some((row, report))
 }
 
 async fn prepared_master(target: &CheckedHost) -> CheckRow {

@@ -14,7 +14,6 @@ use crate::{
     schedulers::{api::scheduler_client, log_lines, log_source},
 };
 use actions::{
-    Environment,
     declare::visit_group_references,
     kinds::zookeeper::{DEFAULT_ENDPOINT, NO_ENSEMBLE, read_candidates},
     prelude::*,
@@ -414,21 +413,6 @@ async fn advertised_member(roster: &mut Roster, nodes: &[Znode]) -> LeaderObserv
                 "{name} is advertised, but {}",
                 hosts::names::describe_unresolved(&name)
             ))
-        }
-        observation => observation,
-    }
-}
-
-/// Returns which of these hosts the nodes advertise. A stranger matches neither their advertised addresses nor
-/// their URLs.
-pub async fn advertised_scheduler(
-    env: &Environment,
-    hosts: &[HostName],
-    nodes: &[Znode],
-) -> LeaderObservation {
-    match advertised_member(&mut build_roster(env, hosts, "http_at").await, nodes).await {
-        LeaderObservation::NotInInventory(_) | LeaderObservation::Unknown(_) => {
-            advertised_member(&mut build_roster(env, hosts, "api_url").await, nodes).await
         }
         observation => observation,
     }

@@ -237,7 +237,7 @@ pub(crate) async fn check_with_values_on_host(
 }
 
 /// Converts the outputs and the digests of a check for the verdict.
-pub fn replica_evidence(
+pub(crate) fn replica_evidence(
     host: &HostName,
     outputs: &Value,
     digests: Option<Vec<u8>>,

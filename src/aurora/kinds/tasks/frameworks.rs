@@ -203,6 +203,14 @@ pub struct ClusterFrameworks {
 }
 
 impl ClusterFrameworks {
+    /// Also returns whether the master or the logs have more than one framework.
+    pub fn in_outputs(outputs: &Value) -> (Self, bool) {
+        let outputs = FrameworksOutputs::read(outputs);
+        let found = outputs.cluster_frameworks.unwrap_or_default();
+        let has_several = outputs.several || found.known_ids().len() > 1;
+        (found, has_several)
+    }
+
     /// A kind gets only the registers that it names, so this finds the one in its field `frameworks`.
     pub fn recorded(context: &Context<'_>) -> Self {
         context

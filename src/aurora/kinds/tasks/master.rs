@@ -394,7 +394,7 @@ pub(crate) async fn fetch_within_deadline(
 }
 
 /// Calls [`fetch_first_state`] with the inventory's access and the remaining time of a check.
-pub(crate) async fn fetch_shared(context: &Context<'_>, base: &str) -> Result<MasterState, String> {
+pub async fn fetch_shared(context: &Context<'_>, base: &str) -> Result<MasterState, String> {
     /// The readings that are under way, with their start.
     type Readings = Mutex<BTreeMap<String, (Instant, Weak<OnceCell<Result<MasterState, String>>>)>>;
     let reading = {

@@ -9,7 +9,7 @@ use logs::replog::{
     inspect_as, parse_key, subtract,
     verdict::{
         LeaderStability, LogDecision, ReplicaEvidence, TriageAnswer, TriageAnswers, ValueDigests,
-        VerdictInput, VerdictMode, find_stale_replicas, judge,
+        VerdictInput, VerdictMode, judge,
     },
 };
 use testing::replicas::{directory, names};
@@ -271,19 +271,12 @@ fn a_replica_that_missed_the_restore_is_not_a_survivor() {
             judged("begun", true, with_values).decision,
             LogDecision::Healthy
         );
-        let mut replicas =
-            evidence(["returning/begun/r1", "returning/begun/r2", "returning/old"]).replicas;
-        replicas[2].is_running = true;
         let rows = judged("begun", true, with_values).replicas;
         assert_eq!(
             rows.iter().map(|row| row.fit).collect::<Vec<_>>(),
             [TriageAnswer::Yes, TriageAnswer::Yes, TriageAnswer::Unsure]
         );
-        let old = find_stale_replicas(&replicas, 2);
-        assert!(
-            matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),
-            "{old:#?}"
-        );
+        assert!(rows[2].is_behind());
     }
     // Two replicas from before the restore elect a leader without the restored replica, wherever its log begins.
     let (lags, restored) = (
@@ -557,12 +550,9 @@ fn a_restored_log_is_not_called_old() {
         evidence.replicas[..2]
             .iter_mut()
             .for_each(|replica| replica.is_running = live);
-        let old = find_stale_replicas(&evidence.replicas, 2);
-        assert!(
-            matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),
-            "{old:#?}"
-        );
         let verdict = judge(&evidence);
+        assert!(verdict.replicas[2].is_behind(), "{verdict:#?}");
+        assert_eq!(verdict.why_older("h3"), None);
         assert_eq!(
             verdict.conflicting_hosts(),
             Vec::<&str>::new(),
@@ -572,11 +562,7 @@ fn a_restored_log_is_not_called_old() {
     }
     // If no snapshot is marked as restored, the host may just have been away.
     mark(&mut evidence, 2, false);
-    let old = find_stale_replicas(&evidence.replicas, 2);
-    assert!(
-        matches!(old.as_slice(), [old] if old.host == "h3" && old.may_catch_up),
-        "{old:#?}"
-    );
+    assert!(judge(&evidence).replicas[2].is_behind());
 }
 
 /// A leader writes one position after another, each to a quorum.

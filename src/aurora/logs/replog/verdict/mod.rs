@@ -23,4 +23,4 @@ pub use model::{
     VerdictMode, VerdictReason,
 };
 pub use replica_state::describe_replica;
-pub use stale_replicas::{STALE_ADVICE, find_stale_replicas};
+pub use stale_replicas::STALE_ADVICE;

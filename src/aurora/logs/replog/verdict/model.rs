@@ -591,6 +591,17 @@ impl LogVerdict {
             .collect()
     }
 
+    /// Describes a replica that was down when the others were restored.
+    pub fn why_older(&self, host: &str) -> Option<&str> {
+        let mut reasons = self.reasons_with(VerdictReason::OLDER_THAN_RESTORE);
+        let reason = reasons.find(|reason| {
+            let mut pointers = reason.evidence.iter();
+            pointers.any(|pointer| pointer.replica.as_deref() == Some(host))
+        })?;
+        let finding = reason.text.trim_end_matches(super::STALE_ADVICE);
+        Some(finding.trim_end_matches([' ', '.']))
+    }
+
     pub fn has_too_many_holes(&self, host: &str) -> bool {
         self.reasons_with(VerdictReason::TOO_MANY_HOLES)
             .flat_map(|reason| &reason.evidence)

@@ -1,7 +1,7 @@
 //! Finds replicas that were down during a restore of the others, and says what they can do and how to repair them.
 
 use super::ReplicaEvidence;
-use super::replica_state::{ReplicaState, state_of};
+use super::replica_state::ReplicaState;
 use crate::replog::ReplicaSummary;
 use crate::replog::stale::{Staleness, staleness};
 
@@ -23,14 +23,6 @@ pub const STALE_ADVICE: &str = "Stop its scheduler, rename its log directory, do
 
 /// Returns the replicas that were down when the others were restored. This needs the whole group; one replica does not
 /// show it.
-pub fn find_stale_replicas(replicas: &[ReplicaEvidence], quorum: usize) -> Vec<StaleReplicaInfo> {
-    let replica_states: Vec<_> = replicas
-        .iter()
-        .map(|replica| (replica, state_of(replica)))
-        .collect();
-    stale_replicas(&replica_states, quorum)
-}
-
 pub(super) fn stale_replicas(
     replica_states: &[(&ReplicaEvidence, ReplicaState)],
     quorum: usize,
