@@ -226,11 +226,7 @@ consequences:
   - id: outage
     text: While the schedulers are stopped, nobody can change a job.
   - id: reset
-    text: A restore can kill tasks started after the backup.
-  - id: others
-    text: A restore can lose later changes to jobs, quotas and updates.
-  - id: age
-    text: The older the backup, the more tasks it kills.
+    text: A restore can kill tasks and lose changes from after its backup.
 
 needs:
   cluster:

@@ -332,7 +332,7 @@ pub fn settings(state: &State, pending: PendingDecision<'_>) -> Vec<Setting> {
     if let Some(earlier) = correction::correctable_step(state, pending.decision) {
         all.push(plain(
             PageItem::Correction(earlier.id.clone()),
-            "correct a finding",
+            "correct the diagnosis",
         ));
     } else if let Some(question) = correction::refining_question(state, pending.model) {
         all.push(plain(

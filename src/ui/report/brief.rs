@@ -28,7 +28,7 @@ pub fn write(account: &StatusReport) -> String {
         line(&format!("{}:", course.cluster), describe_state(account)),
         line(
             "cause",
-            shortened(diagnosed) + only_if(is_past, " (before the changes)"),
+            only_if(is_past, "before the changes: ").to_owned() + &shortened(diagnosed),
         ),
         ending_line(summary),
         line("next", describe_next(account)),

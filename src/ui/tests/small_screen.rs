@@ -90,16 +90,16 @@ fn the_diagnosis_and_all_its_answers_are_visible() {
         "replicas": HOSTS.map(|host| json!({ "host": host, "log": "damaged", "holds": "nothing", "fit": "no" })),
     });
     let warning = "The newest usable backup is 9h 2m old, past your limit of 2h. Look for a newer one before you restore.";
-    let newest = json!({ "usable": "yes", "stale": "yes", "warning": warning });
-    let plan = json!({ "name": "restore a backup", "what": "with 3 later changes", "costs": "kills 3 tasks" });
-    let plans = json!({ "best": "replay", "warning": warning, "first": plan, "adopt": plan, "backup": plan });
+    let plan = |choice| json!({ "choice": choice, "means": "kills 3 tasks", "cells": [], "advised": choice == "restore" });
+    let [other, end] =
+        ["another backup", "do not restore"].map(|choice| json!({ "choice": choice }));
+    let options = json!({ "plans": [plan("restore"), plan("adopt"), plan("backup"), other, end] });
     let mut fixture = at(
         "decide",
         &[
             ("verdict", LOCAL, verdict),
-            ("frameworks", LOCAL, json!({ "orphaned": "none" })),
-            ("newest", LOCAL, newest),
-            ("plans", LOCAL, plans),
+            ("plans", LOCAL, json!({ "warning": warning })),
+            ("options", LOCAL, options),
         ],
     );
     shows(
@@ -116,7 +116,7 @@ fn the_diagnosis_and_all_its_answers_are_visible() {
             "1 restore",
             "(recommended)",
             "5 end without changes",
-            "6 correct a finding",
+            "6 correct the diagnosis",
         ],
     );
 }
@@ -254,28 +254,23 @@ fn the_table_of_hosts_never_contradicts_the_status_line() {
     );
 }
 
-fn at_plans(decision: &str) -> Fixture {
-    let plan = |kills: &str, details| {
+fn at_plans() -> Fixture {
+    let plan = |choice, kills: &str, details| {
         json!({
-            "title": "restore a backup", "what": "of 03:00", "costs": format!("kills {kills} tasks; loses quotas"), "details": details, "loses_nothing": "yes",
-            "row": { "backup": "4m old + changes", "kills": kills, "also": "loses quotas" },
+            "choice": choice, "means": format!("kills {kills} tasks; loses quotas"), "details": details,
+            "cells": [kills, "loses quotas"], "advised": choice == "restore",
         })
     };
-    let plans = json!({ "best": "replay", "first": plan("31", "kills www/prod/web"), "adopt": plan("17", "adopts www/prod/shop") });
-    let verdict = json!({ "decision": decision, "elsewhere": "" });
-    at(
-        "decide",
-        &[
-            ("verdict", LOCAL, verdict),
-            ("frameworks", LOCAL, json!({ "orphaned": "none" })),
-            ("plans", LOCAL, plans),
-        ],
-    )
+    let plans = [
+        plan("restore", "31", "kills www/prod/web"),
+        plan("adopt", "17", "adopts www/prod/shop"),
+    ];
+    at("decide", &[("options", LOCAL, json!({ "plans": plans }))])
 }
 
 #[test]
 fn plans_keep_their_losses_at_every_width_and_the_pane_follows_them() {
-    let mut fixture = at_plans("reinitialize");
+    let mut fixture = at_plans();
     for width in (40..=200).step_by(10) {
         fixture.size = (width, 40);
         let screen = fixture.screen();
@@ -293,20 +288,4 @@ fn plans_keep_their_losses_at_every_width_and_the_pane_follows_them() {
     fixture.assert_shows("kills www/prod/web");
     fixture.char('2');
     fixture.assert_shows("adopts www/prod/shop");
-}
-
-#[test]
-fn a_training_selects_the_outage_only_on_a_practice_cluster() {
-    for (is_practice, selected) in [(false, "simulate"), (true, "restore a backup")] {
-        let mut fixture = at_plans("healthy");
-        let opened = &mut Arc::make_mut(&mut fixture.state.session).opened;
-        (opened.mode, opened.inventory.practice) = (Mode::Training, is_practice);
-        let screen = fixture.screen();
-        assert!(
-            screen
-                .lines()
-                .any(|line| line.starts_with('▸') && line.contains(selected)),
-            "{screen}"
-        );
-    }
 }

@@ -150,7 +150,7 @@ fn gaps_in_answers_are_classified_as_certain_or_possible() {
         ),
         (
             "acknowledge: { all: true }",
-            "acknowledge: { only: [age] }",
+            "acknowledge: { only: [reset] }",
             true,
             "consequence `outage` is not accepted",
         ),

@@ -253,7 +253,14 @@ impl Offer {
                 format!("Of the {kills} killed tasks, only {restarts} will start again.")
             }
         };
-        format!("{work}. {tasks}")
+        let pauses = text_if(
+            self.paused_by_repair > 0,
+            format!(
+                " It pauses {}.",
+                count(self.paused_by_repair, "rolling update")
+            ),
+        );
+        format!("{work}.{pauses} {tasks}")
     }
 
     /// The reason to recommend it, if it is the best plan.
@@ -293,9 +300,9 @@ impl Offer {
             .or(backup_ms)
             .map_or_else(|| "the backup".to_owned(), short_time);
         let gap = match self.holes_from_ms {
-            Some(_) => format!("any change in the log's gap after {since}"),
+            Some(_) => format!("any change after {since} that the old log lacks"),
             None if self.is_uncompared => format!("any other change since {since}"),
-            None => text_if(self.has_holes, "any change in the log's gap"),
+            None => text_if(self.has_holes, "any change that the old log lacks"),
         };
         PlanWords {
             state,

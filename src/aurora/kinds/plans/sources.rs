@@ -328,16 +328,20 @@ pub(super) fn short_time(at_ms: i64) -> String {
 }
 
 fn describe_replay(report: &ReplayReport, adopted: usize) -> String {
-    let start = (report.snapshot.is_some() || report.is_other_history)
-        .then(|| "the log's own state".to_owned());
     // A transaction can have several changes, so their number would not match the losses of other plans.
-    let changes = (!report.applied.is_empty()).then(|| "later changes".to_owned());
+    let changes = if report.is_other_history {
+        Some("the state of the old log instead")
+    } else if report.snapshot.is_some() || !report.applied.is_empty() {
+        Some("later changes")
+    } else {
+        None
+    };
     let jobs = (adopted > 0).then(|| count(adopted as u64, "adopted job"));
     format!(
         "with {}",
-        start
+        changes
+            .map(str::to_owned)
             .into_iter()
-            .chain(changes)
             .chain(jobs)
             .joined_or(", ", "no later change")
     )
