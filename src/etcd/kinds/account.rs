@@ -4,6 +4,7 @@ use crate::{
     SourceSurvey, SourcesOutputs, observe, plan::Choice, save::SavedData, sources::describe_result,
 };
 use actions::prelude::*;
+use session::shared_outputs::Restored;
 
 outputs! {
     pub struct Account {
@@ -11,6 +12,7 @@ outputs! {
         result: String,
         lacks: Option<Digits> as OrUnknown,
         more: Option<String> as OrEmpty,
+        rows: Restored as Flat,
     }
 }
 
@@ -28,7 +30,7 @@ pub(crate) async fn check(
         loss: entry.loss,
         result: entry.restore.result,
         lacks: entry.lacks,
-        more: None,
+        ..Account::default()
     };
     if context
         .results::<SavedData>(old)
@@ -50,8 +52,21 @@ pub(crate) async fn check(
                 more: entry
                     .choice
                     .and_then(|agreed: Choice| agreed.exceeded_by(judged)),
+                ..Account::default()
             };
         }
     }
+    let state = format!("{}, revision {}", entry.restore.title, entry.revision);
+    account.rows = if account.lacks == Some(Digits(0)) {
+        Restored {
+            restored_state: Some(state),
+            no_loss: Some(account.loss.clone()),
+        }
+    } else {
+        Restored {
+            restored_state: Some(state + &account.result),
+            no_loss: None,
+        }
+    };
     Ok(Report::passes(format!("you lose {}", account.loss)).with_outputs(account.into()))
 }

@@ -172,6 +172,13 @@ outputs! {
         discarded: Option<Value>,
     }
 
+    /// Rows for the last page of a completed session.
+    pub struct Restored {
+        restored_state: Option<String>,
+        /// What is known about the loss, if nothing was found to be lost.
+        no_loss: Option<String>,
+    }
+
     /// When more is lost, in milliseconds since 1970.
     pub struct LossTime {
         at_ms: Option<i64> as OrUnknown,

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{content::model::ms_between, drawing::compose::non_empty};
 use runbook::kind::loss::Topic;
-use session::{State, countdowns_after_end};
+use session::{State, countdowns_after_end, shared_outputs::Restored};
 use text::{
     compose::{only_if, phrase, prefixed},
     units::Stamp,
@@ -157,9 +157,11 @@ pub fn list(
     now: Stamp,
 ) -> Vec<OutcomeFinding> {
     let mut all = leftover_findings::before_the_losses(state, summary, remains);
-    all.extend(of_losses(state, summary, losses, now));
+    all.extend(from_outputs(state, summary));
+    let of_losses = of_losses(state, summary, losses, now);
     // The outcome and the pane have the rest of what a completed restore has done.
-    let is_restored = all.iter().any(|one| one.subject == Subject::Restored);
+    let is_restored = of_losses.iter().any(|one| one.subject == Subject::Restored);
+    all.extend(of_losses);
     all.extend(leftover_findings::kept(summary, remains, is_restored));
     all.extend(leftover_findings::exceptions(state));
     all.extend(leftover_findings::way_on(summary, remains));
@@ -173,6 +175,24 @@ impl OutcomeFinding {
     fn has_text(&self) -> bool {
         !self.headline.is_empty() || !self.details.is_empty()
     }
+}
+
+/// The brief and the report have these facts in the outcome.
+fn from_outputs(state: &State, summary: &SessionSummary) -> Vec<OutcomeFinding> {
+    if !summary.is_completed() {
+        return Vec::new();
+    }
+    let all = state.all_results::<Restored>();
+    let Some(found) = all.filter(|found| found.restored_state.is_some()).last() else {
+        return Vec::new();
+    };
+    [
+        (Subject::Restored, found.restored_state),
+        (Subject::Lost, found.no_loss),
+    ]
+    .into_iter()
+    .filter_map(|(subject, text)| Some(finding(subject, text?, String::new())))
+    .collect()
 }
 
 fn of_losses(
