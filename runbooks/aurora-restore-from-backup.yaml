@@ -6,25 +6,36 @@
 # 1 Prepare   look at the cluster, choose how to recover, stop the schedulers
 # ------------------------------------------------------------------------------
 # 2 Assess    check every replica. After that, the route is known.
-#   log       isolate from Mesos
-#   damage    reinitialize the log
+#             isolate from Mesos
+#             rename the old logs
+#             initialize new ones
 # ------------------------------------------------------------------------------
 # 3 Restore   elect a leader
 #             prepare the backup     prepare the backup
-#             stage it               write the new log    write the new log
+#             stage it               rename the old logs  rename the old logs
+#                                    write the new log    write the new log
 #             COMMIT it              ALLOW the start      KEEP the copies
 # ------------------------------------------------------------------------------
 # 4 Clean up  undo temporary changes, start the schedulers, check the result
 #
-# In CAPITALS: the undo ends there.
+# In CAPITALS: the undo ends there. On the official route it ends earlier if someone
+# else restores a backup meanwhile.
 #
-# To approve a route, read the files that change something:
+# To approve a route, read the files that change something, or end the undo:
 #   every route      1.4, and 4.1 to 4.3
-#   official         the folder `official`
+#   official         the folder `official`, and rare/someone-else-has-restored
 #   direct           3.5 and 3.7
-#   recovered-log    3.5
+#   recovered-log    3.5 and 3.6
 #   in `rare`        a-new-host, a-start-is-unsafe, a-training, one-replica-is-bad
 #                    and the-direct-start-fails
+# The engineer chooses the route in 1.2, and can change it after the stop in 2.2.
+#
+# Four keys connect the steps:
+#   with          no new question, if any one of these steps was confirmed.
+#                 `abandon` stands for an abort
+#   holds_until   the steps up to that one check this step's gates again. It lifts nothing
+#   settles       an abort no longer undoes those steps
+#   stands_for    on this route, what would last until those steps lasts until this one
 #
 # The files below run from top to bottom. One without `route` is on every route.
 # `firstlight manual procedure` compares the steps with Aurora's page, and
@@ -174,7 +185,7 @@ conditions:
     all:
       - { text: "{{ session.ending }}", is: [early] }
       - { any: [keeps_recovered_log, { text: "{{ inputs.other_restore }}", is: [keep it] }] }
-  # The backup before a training is the only change before the stop, and needs no clean-up.
+  # Before the stop, a session can only write a backup or create directories. Neither needs a clean-up.
   has_stopped: { say: this session has stopped the schedulers, text: "{{ session.stopped }}", is: ["yes"] }
   runs_to_the_end: { say: the procedure has not ended early, text: "{{ session.ending }}", is: [none] }
   quorum_has_state: { say: a quorum has the right state, text: "{{ outputs.meant.decision }}", is: [healthy, not_the_log, one_replica] }
@@ -265,7 +276,7 @@ inputs:
     when: has_firewall
   - id: keep_old_log
     title: Keep the old logs at the end?
-    help: They only cost disk space. Deleting them is the last step, and needs its own phrase.
+    help: They only cost disk space. Deleting them is the last step of a restore, and needs its own phrase.
     type: choice
     choices: ["yes", "no"]
     default: "yes"

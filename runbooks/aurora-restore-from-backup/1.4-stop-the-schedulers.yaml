@@ -1,7 +1,6 @@
 # Prepare: stop the schedulers, and keep them stopped.
 #
 # The outage begins here. A running scheduler writes to its log, so the log can only be judged and replaced after this.
-# On a route without `move-aside`, `holds_until` lasts until the step that `stands_for` it.
 
 checks:
   left_the_cluster:

@@ -1,6 +1,7 @@
 # Assess log damage: the replicas still have the data. Build one log from them, and choose between it and a backup.
 #
-# No host is changed. The answer `plan_at_rest` decides whether the session takes the route `recovered-log`.
+# No host is changed. The answer `plan_at_rest` decides whether the session takes the route `recovered-log`: with
+# `copy`, Firstlight writes the new log, and with `copied`, a person has. `restore` and `repair` lead to a backup.
 
 conditions:
   log_was_rebuilt: { say: a log could be built, text: "{{ outputs.rebuilt.fit }}", is: ["yes"] }

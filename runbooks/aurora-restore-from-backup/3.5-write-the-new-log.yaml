@@ -2,6 +2,7 @@
 #
 # The order is the safety: one new log next to two old ones can kill every task. So every host gets its copy first, every
 # old log is renamed before any new one is in place, and an undo removes every new log before an old one comes back.
+# On the route `recovered-log`, what lasts until `allow-start` ends with the check of the copies.
 
 - id: stage-log
   title: Copy the new log to the hosts

@@ -1,4 +1,6 @@
 # Clean up: check the result. Wait for the first reconciliation, count what was lost, and write new backups.
+#
+# If the engineer has asked for it, the last step deletes the old logs for good.
 
 conditions:
   cannot_back_up:
@@ -78,6 +80,7 @@ steps:
     does not say what was lost.
   by_hand: curl -s http://{{ host.http_at }}/vars | grep reconciliation_implicit_runs
   meanwhile: "{{ outputs.followers.warning }}{{ outputs.doomed.drain_commands }}"
+  # A change, but only if the engineer chooses it during the wait.
   offer:
     say: pause the resumed update of {{ outputs.doomed.updated_jobs }}
     aurora: { pause_updates: { updates: "{{ outputs.doomed.updates }}" } }

@@ -1,4 +1,6 @@
 # Restore: allow the start with the new log. The undo ends here.
+#
+# The one exception is in rare/the-direct-start-fails.yaml: the old logs come back if no scheduler can have registered.
 
 - id: start-kills
   title: Compare the new log with the running tasks

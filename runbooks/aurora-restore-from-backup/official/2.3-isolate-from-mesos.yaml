@@ -1,8 +1,9 @@
 # Assess log damage: isolate the schedulers from Mesos.
 #
-# Aurora's page, "Preparation": block the users, and change the flags. A scheduler with an empty log kills every task as
-# soon as it reaches the Mesos master. The page then starts the schedulers; here they never run with the old log,
-# because a start can delete what is left of it.
+# Aurora's page, "Preparation": block the users, and change the flags. If a scheduler with an empty log reaches the Mesos
+# master, it registers as a new framework, and every running task is orphaned. With an incomplete log, it kills the tasks
+# that it does not know. The page then starts the schedulers; here they never run with the old log, because a start can
+# delete what is left of it.
 
 - id: block-traffic
   title: Block traffic from outside
@@ -49,7 +50,7 @@
   title: Isolate the schedulers from Mesos
   leaves: The schedulers are stopped, and isolated from Mesos. No log is changed yet.
   why: >-
-    A scheduler with an empty log kills all tasks that it does not know, as soon as it reaches the Mesos master.
+    A scheduler without the right log orphans or kills the running tasks, as soon as it reaches the Mesos master.
     It must therefore not find the master, must not give up waiting for it, and must not clean up.
   expect: >-
     Only the lines of these flags change, and the original is kept. The value is 360mins, because the

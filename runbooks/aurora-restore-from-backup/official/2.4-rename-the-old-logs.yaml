@@ -10,7 +10,7 @@
     without a message.
   expect: >-
     The schedulers lose their present log, and get a new, empty one. Each old directory is kept under a new name, with
-    a list of its files. If you abort before the commit, Firstlight puts it back.
+    a list of its files. If you abort before anyone has committed a backup, Firstlight puts it back.
   by_hand: |-
     sudo mv {{ host.log_dir }} {{ host.log_dir }}.aside && sudo -u {{ cluster.scheduler_user }} mkdir {{ host.log_dir }}
   on: schedulers

@@ -158,7 +158,7 @@ steps:
     This overwrites the replicated log of {{ cluster.name }} with {{ outputs.staged.tasks }} tasks from
     {{ inputs.backup.name }} ({{ outputs.chosen.age }} old when it was chosen), and the leader stops.
     {{ outputs.doomed.headline }} Owners of killed tasks: {{ outputs.doomed.owners_text }}. List to send: {{ outputs.doomed.list }}.
-    There is no undo; you could only restore another backup.
+    There is no undo; you could only restore another backup, or the old log by hand.
   expect: >-
     The leader stops within seconds. Its answer may get lost on the way; Firstlight repeats only a commit that has not happened.
     The leader's log then has one snapshot with the time of the backup.

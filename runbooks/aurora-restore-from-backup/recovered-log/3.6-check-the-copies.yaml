@@ -28,6 +28,7 @@ steps:
   on: schedulers
   when: copies_are_good
   danger: reads
+  # The undo ends here, without another question.
   settles: [set-lost-aside, copy-log]
   gates:
     - replica: { unlocked: true }
