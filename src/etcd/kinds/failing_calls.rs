@@ -18,6 +18,16 @@ async fn of_member(
     facts: &Printed,
     members: &[EtcdMemberFacts],
 ) -> Option<FailingCalls> {
+    in_log(host, facts, members, "recent").await?;
+    in_log(host, facts, members, "coming").await
+}
+
+async fn in_log(
+    host: &MemberHost<'_>,
+    facts: &Printed,
+    members: &[EtcdMemberFacts],
+    lines: &str,
+) -> Option<FailingCalls> {
     let others = members.iter().filter(|other| other.host != host.name());
     let peers: Vec<_> = others
         .filter(|other| other.has_leader())
@@ -25,22 +35,18 @@ async fn of_member(
         .collect();
     peers.first()?;
     let outputs = facts.get("log-outputs").unwrap_or_default();
-    let read = async |lines| {
-        let script = include_str!("scripts/log.sh");
-        let log = host.ask(script, &[outputs, lines]).await.ok()?;
-        let lines: Vec<_> = log.all("line").collect();
-        let failed = peers
-            .iter()
-            .filter_map(|(name, id)| Some((*name, failed_call(&lines, *id)?)));
-        let (names, mut errors): (Vec<_>, Vec<_>) = failed.unzip();
-        Some(FailingCalls {
-            error: errors.pop()?,
-            hosts: names.join(", "),
-            unreachable: None,
-        })
-    };
-    read("recent").await?;
-    read("coming").await
+    let script = include_str!("scripts/log.sh");
+    let log = host.ask(script, &[outputs, lines]).await.ok()?;
+    let lines: Vec<_> = log.all("line").collect();
+    let failed = peers
+        .iter()
+        .filter_map(|(name, id)| Some((*name, failed_call(&lines, *id)?)));
+    let (names, mut errors): (Vec<_>, Vec<_>) = failed.unzip();
+    Some(FailingCalls {
+        error: errors.pop()?,
+        hosts: names.join(", "),
+        unreachable: None,
+    })
 }
 
 pub async fn add(context: &Context<'_>, members: &mut [EtcdMemberFacts]) {
@@ -78,9 +84,12 @@ pub async fn fault_of(
     facts: &Printed,
     members: &[EtcdMemberFacts],
 ) -> Option<String> {
-    let calls = of_member(host, facts, members).await?;
+    // All members then wait at the same time. Two waits in a row can use up the time of the check.
+    in_log(host, facts, members, "recent").await?;
     let mut members = members.to_vec();
     add(&host.context, &mut members).await;
+    let own = members.iter().find(|member| member.host == host.name())?;
+    let calls = own.failing_calls.as_ref()?;
     let mut all = members
         .iter()
         .filter_map(|member| member.failing_calls.as_ref());
