@@ -16,7 +16,8 @@ fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
         let text = answers(Scenario::CorruptLog);
         let is_checked = |walk: &Simulation| {
             let row = walk.sim.state.row(&"stop-schedulers".into(), &"s3".into());
-            row.is_some_and(|row| row.status.is_verifying())
+            // No page appears while another host's stop still runs, and a simulated one can take a minute.
+            row.is_some_and(|row| row.status.is_verifying()) && !walk.sim.state.is_busy()
         };
         assert_eq!(walk.follow_file(&text, &is_checked), None);
         // Otherwise an answer is sometimes late by a whole time limit.

@@ -18,7 +18,7 @@ fn a_misspelt_name_or_value_is_one_warning_on_its_line() {
         ("repaired.first.costs", "repaired.first.cost", "costs"),
         ("repaired.first.costs", "repaired.first", "map"),
         ("last.start_loses", "last.start_looses", "start_loses"),
-        ("doomed.rows.kills", "doomed.rwos.kills", "rwos"),
+        ("doomed.rows.kills", "doomed.rows.kils", "kils"),
         ("show: [time, change,", "show: [time, chnage,", "chnage"),
     ] {
         let text = aurora_runbook().replacen(right, wrong, 1);
