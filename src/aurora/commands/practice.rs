@@ -369,8 +369,15 @@ pub fn run(args: PracticeArgs, command: Option<ClusterCommand>, setup: &DrillSet
         ClusterCommand::Status(place) => status(&place.dir(args.cluster)?),
         ClusterCommand::Down(place) => {
             let dir = place.dir(args.cluster)?;
-            Cluster::open(&dir)?.down()?;
-            write_stdout(&format!("stopped: {}\n", dir.display()))?;
+            let cluster = Cluster::open(&dir)?;
+            let status = cluster.status();
+            cluster.down()?;
+            let dir = dir.display();
+            write_stdout(&if status.supervised || !status.processes.is_empty() {
+                format!("stopped: {dir}\n")
+            } else {
+                format!("not running: {dir}. For another cluster, add --scenario or --dir\n")
+            })?;
             Ok(0)
         }
         ClusterCommand::Service {

@@ -662,3 +662,15 @@ fn orphaned_tasks_fail_the_doctor_and_a_restore_adopts_them() {
     );
     assert!(doctor().expect(22).out.contains("5 tasks are orphaned"));
 }
+
+#[test]
+#[ignore = "long"]
+fn a_practice_cluster_is_called_stopped_only_if_it_ran() {
+    let rig = Rig::up(Scenario::Healthy, 1);
+    let inventory = rig.inventory();
+    let (dir, _) = inventory.rsplit_once('/').unwrap();
+    for expected in ["stopped: ", "not running: "] {
+        let said = rig.run(&["practice", "down", "--dir", dir]).expect(0).out;
+        assert!(said.starts_with(expected), "{said}");
+    }
+}
