@@ -1,4 +1,4 @@
-//! `doctor` finds a state that the scheduler has accepted, and fails on later.
+//! `doctor` has the diagnosis of a session, and finds a state that the scheduler has accepted, but fails on later.
 
 use std::fs;
 
@@ -109,4 +109,28 @@ fn doctor_begins_with_an_unfinished_session_and_blames_no_inventory() {
         first.contains("A recovery is unfinished") && !said.contains("orrect the inventory"),
         "{said}"
     );
+}
+
+#[test]
+#[ignore = "long"]
+fn doctor_begins_with_the_diagnosis_of_a_session_and_gives_one_advice_for_the_logs() {
+    for scenario in [Scenario::CorruptLog, Scenario::LostQuorum] {
+        let rig = Rig::up(scenario, 3);
+        let ran = rig.run(&["doctor", &rig.inventory(), "--json"]).expect(22);
+        let checked: Value = serde_json::from_str(&ran.out).unwrap();
+        let rows = checked["rows"].as_array().unwrap();
+        let advised = rows
+            .iter()
+            .filter(|row| row["check"] == "log" && row["mend"].is_string());
+        assert_eq!(advised.collect::<Vec<_>>(), [&rows[0]]);
+        let page = rig
+            .run(&["start", "--cluster", &rig.inventory(), "--dry-run"])
+            .out;
+        let page = page.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            page.contains(rows[0]["seen"].as_str().unwrap()),
+            "{}: {page}",
+            rows[0]
+        );
+    }
 }

@@ -179,7 +179,7 @@ async fn leader(doctor: &Doctor) -> CheckRow {
             "repair what does not answer. A cluster with a leader needs no restore".to_owned()
         }
         Finding::Holds | Finding::Fails => format!(
-            "check again in a minute. Then `firstlight log scan` shows why leaders end, and `{START}` has the whole diagnosis"
+            "check again in a minute. If nothing has changed, `{START} --dry-run` has the diagnosis"
         ),
     };
     CheckKind::Leader

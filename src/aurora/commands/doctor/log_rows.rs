@@ -64,10 +64,24 @@ pub(super) fn apply(
         outputs.decision,
         Decision::Survivor | Decision::Reinitialize
     ) {
-        let advice = format!("do not initialize or delete any log. Recover it with `{START}`");
-        let headline = format!("{}: {}", outputs.diagnosis, outputs.because);
-        rows.insert(0, CheckKind::Log.bad(headline).with_advice(advice));
+        put_diagnosis_first(outputs, rows);
     }
+}
+
+/// Its advice is the only one for the logs and for the leader.
+fn put_diagnosis_first(outputs: &VerdictOutputs, rows: &mut Vec<CheckRow>) {
+    for row in rows.iter_mut().filter(|row| row.mend.is_some()) {
+        if row.check == CheckKind::Log && row.reason.is_none() {
+            row.mend = None;
+        } else if row.check == CheckKind::Leader {
+            row.mend = Some("no leader can serve until the log is recovered".to_owned());
+        }
+    }
+    let advice = format!(
+        "do not initialize or delete any log. Recover it with `{START}`, which may kill fewer tasks than the backup alone"
+    );
+    let headline = format!("{}: {}", outputs.diagnosis, outputs.because);
+    rows.insert(0, CheckKind::Log.bad(headline).with_advice(advice));
 }
 
 /// Replaces each advice to start a scheduler that a session would not start.
