@@ -58,7 +58,7 @@ impl Switch<'_> {
             item: PageItem::Question(self.input.id.clone()),
             label: format!("{}: switch to {}", self.input.title, self.next.label),
             meaning: format!(
-                "It is {} now{}{}",
+                "Currently {}{}{}",
                 self.now.label,
                 only_if(self.now.is_recommended, " (recommended)"),
                 phrase(": ", means, ""),

@@ -467,7 +467,7 @@ fn the_wizard_switches_on_the_page_of_the_plans_and_asks_for_the_start_once() {
                     .unwrap();
                 wizard.press(walk, &[KeyCode::Char(number), KeyCode::Enter]);
             }
-            let page = walk.wait_for(&mut wizard, "It is direct now");
+            let page = walk.wait_for(&mut wizard, "Currently direct");
             assert_eq!(page.contains("(recommended)"), is_recommended, "{page}");
             wizard.press(walk, &[KeyCode::Enter]);
             walk.wait_for(&mut wizard, "stop west");
