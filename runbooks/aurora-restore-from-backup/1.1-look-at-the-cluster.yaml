@@ -244,6 +244,8 @@ steps:
     - { scheduler_dirs: { look: { log_file: "{{ host.log_file }}", service: scheduler } }, may_fail: true, register: dirs }
     - { scheduler_dirs: { readable: { listed: early } }, may_fail: true, register: access }
 
+- include: rare/the-inventory-is-wrong.yaml
+
 - include: rare/memory-is-short.yaml
   when: { say: the memory may not be enough, text: "{{ outputs.newest.little_memory }}", known: true }
 
@@ -297,13 +299,9 @@ steps:
           direct: direct_steps
           login: login
           dirs: dirs
-          inventory: [running_fits, file_fits]
           shared: [accepted, master_fits, port]
           readable: access
           starts: could_start
           paths: paths
           management: tools
       register: options
-
-- include: rare/the-inventory-is-wrong.yaml
-  when: { say: the flags contradict the inventory, text: "{{ outputs.options.inventory_differs }}", known: true }

@@ -1,8 +1,17 @@
 # The schedulers' flags contradict the inventory, so the diagnosis may be wrong.
 
+conditions:
+  # A check without a result is no contradiction. It runs again before the stop.
+  flags_differ:
+    say: its flags contradict the inventory
+    any:
+      - all: [{ text: "{{ outputs.running_fits.problem }}", known: true }, { not: { text: "{{ outputs.running_fits.no_result }}", known: true } }]
+      - all: [{ text: "{{ outputs.file_fits.problem }}", known: true }, { not: { text: "{{ outputs.file_fits.no_result }}", known: true } }]
+
+steps:
 - id: inventory-fits
   title: Compare the inventory with the flags
-  why: They differ. With a wrong directory or quorum, the diagnosis would be wrong.
+  why: With a wrong directory or quorum, the diagnosis would be wrong.
   expect: The same cluster, directories and quorum.
   by_hand: firstlight doctor {{ cluster.name }}
   on: schedulers
@@ -21,6 +30,7 @@
             serverset_path: "{{ cluster.serverset_path }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the inventory matches the running scheduler
+      when: flags_differ
       needs_repair: inventory
       every: 5s
       within: 30s
@@ -32,6 +42,7 @@
             native_log_quorum_size: "{{ cluster.quorum }}"
             backup_dir: "{{ host.backup_dir }}"
       say: the flags file matches the inventory
+      when: flags_differ
       needs_repair: inventory
       every: 5s
       within: 30s

@@ -283,6 +283,8 @@ fn path(logs: [Option<super::log::ModelContent>; 3], text: &str) -> Vec<String> 
             _ => None,
         }));
     });
+    // With a right inventory it has no check, so it is over as soon as it starts.
+    steps.retain(|step| step != "inventory-fits");
     steps
 }
 

@@ -3,6 +3,7 @@
 use super::{
     cluster::TASKS_IN_BACKUP,
     log::ModelContent::Damaged,
+    looks::HOSTS,
     stories::{answers, power_off, story},
     walk::Simulation,
 };
@@ -14,19 +15,22 @@ use session::ProblemKind;
 fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
-        let is_checked = |walk: &Simulation| {
-            let row = walk.sim.state.row(&"stop-schedulers".into(), &"s3".into());
-            // No page appears while another host's stop still runs, and a simulated one can take a minute.
-            row.is_some_and(|row| row.status.is_verifying()) && !walk.sim.state.is_busy()
+        // No page appears while another host's stop still runs, and a simulated one can take a minute.
+        let checked_host = |walk: &Simulation| {
+            let state = &walk.sim.state;
+            HOSTS.iter().position(|host| {
+                let row = state.row(&"stop-schedulers".into(), &(*host).into());
+                row.is_some_and(|row| row.status.is_verifying()) && !state.is_busy()
+            })
         };
+        let is_checked = |walk: &Simulation| checked_host(walk).is_some();
         assert_eq!(walk.follow_file(&text, &is_checked), None);
-        // Otherwise an answer is sometimes late by a whole time limit.
-        walk.steady = true;
-        power_off(&mut walk.sim.world, 2);
+        let dead = checked_host(walk).unwrap();
+        power_off(&mut walk.sim.world, dead);
         let died = walk.sim.now;
         while walk.sim.state.problem(walk.sim.now).is_none() && walk.run_next() {}
         let problem = walk.sim.state.problem(walk.sim.now).unwrap();
-        assert_eq!(problem.kind, ProblemKind::SilentHost("s3".into()));
+        assert_eq!(problem.kind, ProblemKind::SilentHost(HOSTS[dead].into()));
         assert!(walk.sim.now.since(died) < 10_000);
         let mut commands = problem
             .remedies
@@ -39,13 +43,16 @@ fn a_host_that_dies_during_a_check_gets_its_page_at_once() {
         let mut wizard = ui::ScriptedWizard::default();
         wizard.press(walk, &[]);
         let page = wizard.screen(walk);
-        assert!(page.contains("Continue without s3"), "{page}");
+        assert!(
+            page.contains(&format!("Continue without {}", HOSTS[dead])),
+            "{page}"
+        );
         // An answers file still waits for a host that reboots.
         assert_eq!(
             walk.follow_file(&text, &|walk| walk.sim.now.since(died) > 15_000),
             None
         );
-        walk.sim.world.machines[2].on = true;
+        walk.sim.world.machines[dead].on = true;
         walk.end_with(&text, Exit::Done);
         walk.assert_serves(1, TASKS_IN_BACKUP);
     });

@@ -39,7 +39,7 @@ async fn only_checks_with_results_switch_the_route() {
             ),
         ]);
         let kind = json!({ "plans": { "offer": { "official": "official", "direct": "direct", "login": "login", "dirs": "dirs",
-            "shared": [], "inventory": [], "management": "tools", "backups": "early", "service": "scheduler",
+            "shared": [], "management": "tools", "backups": "early", "service": "scheduler",
             "verdict": "verdict", "frameworks": "frameworks", "plans": "plans", "newest": "newest",
             "mode": "recovery", "practice": "no", "limit": "" } } });
         let found = run_check(&single_host_world(), kind, &known).await.outputs;
@@ -188,5 +188,27 @@ async fn a_default_that_the_service_may_replace_contradicts_no_inventory() {
         let kind = json!({ "flags": { "file": { "file": file, "where_given": { "native_log_file_path": "/b/db" } } } });
         let report = run_check(&single_host_world(), kind, &EarlierOutputs::new()).await;
         assert_eq!(report.finding, finding, "{}", report.seen);
+    }
+}
+
+#[tokio::test]
+async fn a_recorded_plan_names_the_risk_of_its_own_route() {
+    // Its service has no start block, and its release was never run with the direct route.
+    let text = crate::session::sim::INVENTORY.replace("0.22.0", "0.21.0");
+    let inventory = runbook::inventory::load_inventory("west.yaml", text.as_bytes()).unwrap();
+    let world = actions::Environment::new(inventory.into(), actions::Secrets::default());
+    for (route, kept, expected) in [
+        ("official", "no", &["while the logs are empty"][..]),
+        ("official", "yes", &[]),
+        ("direct", "no", &["CANNOT BE BLOCKED", "never run with"]),
+    ] {
+        let kind = json!({ "plans": { "record": { "plans": "plans", "backups": "early", "replicas": "replicas",
+            "master": "http://127.0.0.1:1", "plan": "restore", "service": "scheduler", "route": route, "kept": kept } } });
+        let found = run_check(&world, kind, &EarlierOutputs::new())
+            .await
+            .outputs;
+        let risk = found["risk"].as_str().unwrap_or_default();
+        assert_eq!(risk.is_empty(), expected.is_empty(), "{found}");
+        assert!(expected.iter().all(|words| risk.contains(words)), "{risk}");
     }
 }

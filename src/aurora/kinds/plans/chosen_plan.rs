@@ -17,12 +17,7 @@ use runbook::{
 };
 
 fields! {
-    /// The plan to record. It takes one of `plan`, `backup` and `moment`.
-    ///
-    /// Outputs `plan`, with the members of `first` in `recovery_plans`, unless no plans were compared. With `moment`, the
-    /// sentences `comes_back`, `also_lost` and `stays_dead` name jobs and changes, if there are any.
-    /// `stale` is `yes` if its state is older than `max_age`. With `service`, `risk` says if starts cannot be blocked
-    /// while the log is replaced, or if the release was never run with the direct route.
+    /// The plan to record.
     pub struct RecordPlan {
         /// The register of `recovery_plans`.
         pub plans: String,

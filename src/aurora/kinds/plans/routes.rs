@@ -21,17 +21,6 @@ use session::shared_outputs::{FoundChoice, Tolerated};
 
 fields! {
     /// The results of the diagnosis. Those about the routes come from checks with `may_fail`.
-    ///
-    /// The outputs `plans` and `routes` are lists for a `choice`. The direct route is recommended if only it passes its
-    /// checks, unless configuration management is active and no start block holds. Other outputs, each only if it applies:
-    /// - `no_login`: why Firstlight cannot make an administrator's calls
-    /// - `official_lacks`: every problem that blocks only the official route, in sentences
-    /// - `obstacle`: a problem of both routes, or else of the backups, in a sentence
-    /// - `inventory_differs`: the flags are known to contradict the inventory
-    /// - `no_log_file`: the checks that are left out because a scheduler has no log file
-    /// - `wrong_log_file`: the inventory names another file
-    /// - `warning`: `official_lacks` and `wrong_log_file` together
-    /// - `new_hosts`: the hosts that lack directories, which `new_dirs` lists. Their routes cannot be checked yet
     pub struct OfferPlans {
         /// The register of `verdict`.
         pub verdict: String,
@@ -57,8 +46,6 @@ fields! {
         pub dirs: String,
         /// The registers of checks that both routes need.
         pub shared: Vec<String>,
-        /// The registers of checks that compare the inventory with the flags.
-        pub inventory: Vec<String>,
         /// The register of `config_management`.
         pub management: String,
         /// The register of `backups`.
@@ -89,7 +76,6 @@ outputs! {
         other_log: Option<String>,
         no_log_file: Option<String>,
         wrong_log_file: Option<String>,
-        inventory_differs: Option<bool>,
         new_hosts: Option<String>,
         no_login: Option<String>,
         official_lacks: Option<String>,
@@ -105,7 +91,6 @@ pub struct RouteFacts {
     pub direct_fails: Option<String>,
     pub no_login: Option<String>,
     pub unreadable: Option<String>,
-    pub inventory_differs: bool,
     pub both_fail: Option<String>,
     /// A check for the official route, or for both, that has no result. It runs again before the stop.
     pub doubt: Option<String>,
@@ -140,7 +125,6 @@ impl OfferPlans {
             read_as::<ManagementOutputs>([&self.management]),
             read_as::<BackupList>([&self.backups]),
             read_as::<Tolerated>(&self.shared),
-            read_as::<Tolerated>(&self.inventory),
             read_as::<Tolerated>(&self.readable),
             read_as::<LogPathOutputs>(&self.paths),
             read_as::<StartOutputs>(&self.starts),
@@ -215,7 +199,6 @@ impl OfferPlans {
             direct_fails: failure(&self.direct),
             no_login: failure(&self.login),
             unreadable: self.readable.as_ref().and_then(failure),
-            inventory_differs: self.inventory.iter().find_map(failure).is_some(),
             both_fail: starts
                 .obstacle
                 .clone()
@@ -350,7 +333,6 @@ impl RouteFacts {
             routes,
             warning: (!warning.is_empty()).then_some(warning),
             official_lacks,
-            inventory_differs: self.inventory_differs.then_some(true),
             other_log: self.other_log,
             no_log_file: (!self.without_log_file.is_empty()).then(|| format!(
                 "Give the scheduler a log file on {}. Without one, its earlier elections, its errors and its line about the loaded snapshot were NOT CHECKED.",
