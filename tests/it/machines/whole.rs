@@ -42,7 +42,7 @@ fn assert_restored(site: &Site, rig: &Rig, before: &Before) {
 
 /// Chooses to block outside traffic, and moves the cursor back up from that question.
 fn block_traffic(terminal: &mut Terminal) {
-    terminal.wait("Enter accepts 5 consequences");
+    terminal.wait("Enter accepts 3 consequences");
     for (key, seen) in [
         (DOWN, "▸ ? How old"),
         (DOWN, "▸ ? Block traffic"),

@@ -139,7 +139,7 @@ fn is_moved(text: &str) -> bool {
 }
 
 pub fn begin(terminal: &mut Terminal) {
-    terminal.wait("Enter accepts 5 consequences");
+    terminal.wait("Enter accepts 3 consequences");
     terminal.press("\r");
 }
 
