@@ -133,8 +133,12 @@ fn host_is_true(
         !is_held || walk.sim.world.can_block(at) || summary.may_start.contains(&host),
         "a start that nothing prevents",
     )?;
+    // If a person has overridden the checks of its stop, nothing checks this host again.
+    let is_unchecked = walk.sim.events.iter().any(|(_, event)| {
+        matches!(event, Event::Overridden { step, host: on, .. } if step.as_str() == "stop-for-cleanup" && *on == host)
+    });
     ensure(
-        remains.left_stopped.is_none() || machine.process.is_none(),
+        remains.left_stopped.is_none() || machine.process.is_none() || is_unchecked,
         "a stopped scheduler",
     )
 }
