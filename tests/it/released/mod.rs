@@ -51,7 +51,7 @@ fn members(schema: &Value, found: &mut BTreeSet<String>) {
 }
 
 /// The changelog has an upgrade step for these keys of a runbook.
-const RETIRED_MEMBERS: [&str; 22] = [
+const RETIRED_MEMBERS: [&str; 23] = [
     "ahead_of",
     "ask_if",
     "branches",
@@ -60,6 +60,7 @@ const RETIRED_MEMBERS: [&str; 22] = [
     "empty",
     "former_phrase",
     "hidden",
+    "inventory",
     "kill_forecast",
     "numbers",
     "overridden_with",
