@@ -26,7 +26,11 @@ pub(super) fn apply(
                 text::compose::phrase(": ", other.as_ref().err(), "")
             );
             withdraw_starts(rows, |_| Some(why.clone()));
-            return rows.push(CheckKind::Log.unknown(why));
+            for row in rows.iter_mut().filter(|row| row.check == CheckKind::Log) {
+                row.state = row.state.max(CheckState::Unknown);
+            }
+            rows.push(CheckKind::Log.unknown(why));
+            return;
         }
     };
     withdraw_starts(rows, |host| {

@@ -38,6 +38,11 @@ const START: &str = "firstlight start --cluster NAME";
 
 pub fn scheduler_problems(check_up: &CheckUp, host: &HostName) -> ReturnedHostProblems {
     let mut problems = ReturnedHostProblems::default();
+    if !check_up.rows.iter().any(|row| row.is_on_host(&host.0)) {
+        problems
+            .leftovers
+            .push("it could not be checked".to_owned());
+    }
     for row in check_up.rows.iter().filter(|row| row.is_on_host(&host.0)) {
         let words = format!("{}: {}", row.check.label(), row.seen);
         match row.check {
@@ -214,6 +219,23 @@ fn options_of(doctor: &Doctor) -> ClientOptions {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_without_any_result_is_not_repaired() {
+        let rows = vec![CheckKind::Log.unknown("no temporary directory can be made")];
+        let found = scheduler_problems(&CheckUp::new("west", rows), &"s1".into());
+        assert_eq!(found.leftovers, ["it could not be checked"]);
+    }
+
+    #[test]
+    fn a_log_that_was_only_read_is_not_good() {
+        let mut rows = vec![CheckKind::Log.good("VOTING").on_host("s1")];
+        let no_verdict = Err("the inventory has no quorum".to_owned());
+        let live = aurora::impact::LiveSide::without_answers("no master");
+        log_rows::apply(&no_verdict, 2, &Schedulers::new(), &live, &mut rows);
+        let found = scheduler_problems(&CheckUp::new("west", rows), &"s1".into());
+        assert_eq!(found.log.len(), 1);
+    }
 
     #[test]
     fn a_returned_log_is_judged_by_its_reason_and_not_by_its_advice() {
