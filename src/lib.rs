@@ -70,7 +70,7 @@
 //!     no report knows which release wrote a record. A stored runbook is read, and not checked again. A key or a kind can be
 //!     retired (`runbook::retired`): its journals still open, and a session that needs it is not resumed.
 //! 18. A view says what is true now only from `session::Picture`, and otherwise gives the time. Front ends fill the picture
-//!     with `Command::Saw`. It allows no step: at most it makes the session repeat the checks behind a waiting page.
+//!     with `Command::Saw`. It allows no step: at most it repeats the checks behind a waiting page, or asks about a dead host.
 //!
 //! # Words in the code
 //!

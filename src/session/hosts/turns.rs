@@ -1,7 +1,7 @@
 //! The steps of a group that goes host by host. Each belongs to the turn of one host.
 
-use crate::{CloseReason, State, StepState, StepStatus};
-use runbook::model::{Danger, GroupName, HostName, Step};
+use crate::{CloseReason, RenderContext, State, StepState, StepStatus};
+use runbook::model::{Danger, GroupName, HostName, Step, Target};
 
 impl State {
     /// The included hosts of a step that runs on this group.
@@ -9,6 +9,14 @@ impl State {
         let mut hosts = self.included_hosts(group);
         hosts.retain(|host| model.may_run_on(host) && self.is_looked_at(&model.id, host));
         hosts
+    }
+
+    pub(crate) fn runs_on(&self, model: &Step, host: &HostName) -> bool {
+        match &model.on {
+            Target::Local => false,
+            Target::Group(group) => self.hosts_for(model, group).contains(host),
+            Target::Host(name) => RenderContext::local(self).display(name) == host.as_str(),
+        }
     }
 
     pub(crate) fn why_turn_is_left_out(&self, model: &Step) -> Option<String> {

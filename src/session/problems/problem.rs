@@ -258,6 +258,7 @@ impl State {
         match step.status {
             StepStatus::Ready => {
                 return service_runs
+                    .or_else(|| self.host_seen_silent(model))
                     .filter(|_| model.has_changes())
                     .or_else(missing_value);
             }
@@ -362,6 +363,17 @@ impl State {
         let host = silent
             .find(|host| self.exclusion(host).is_none() && self.inventory().host(host).is_some())?;
         let detail = format!("The step “{}” waits for it.", self.step_title(&step.id));
+        Some((ProblemKind::SilentHost(host.clone()), detail))
+    }
+
+    /// Asks about a dead host before the step's confirmation, if the step needs it and the session could exclude it.
+    fn host_seen_silent(&self, model: &Step) -> Option<(ProblemKind, String)> {
+        let host = self.picture.silent_hosts().find(|host| {
+            let is_needed = self.runs_on(model, host)
+                || self.relevant_drift().any(|drift| drift.host == **host);
+            is_needed && self.why_cannot_exclude(host).is_none()
+        })?;
+        let detail = format!("The step “{}” waits for it.", model.title);
         Some((ProblemKind::SilentHost(host.clone()), detail))
     }
 

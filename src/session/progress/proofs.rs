@@ -59,9 +59,9 @@ impl State {
             .collect()
     }
 
-    /// A later start or stop on a host, or a change by someone else, can change whatever was seen there. Only a result that
-    /// is relied on is checked again, and so stays.
-    pub fn standing_proofs<'a>(&'a self, step: &'a StepState) -> Vec<Proof<'a>> {
+    /// A later start or stop on a host ends whatever was seen there, and a change by someone else makes it unknown. Only a
+    /// result that is relied on is checked again, and so stays.
+    fn standing_proofs<'a>(&'a self, step: &'a StepState) -> Vec<Proof<'a>> {
         let mut proofs = self.proofs_of(step);
         if self.is_relied_on(step) {
             return proofs;
@@ -73,19 +73,40 @@ impl State {
                 !change.changed_nothing && self.position(&change.step) > self.position(&step.id)
             })
             .collect();
+        let mut overtaken = Vec::new();
         for proof in proofs.iter_mut().filter(|proof| proof.has_passed()) {
-            let seen_ms = proof.at.map(|at| at.utc_ms);
+            let Some(at) = proof.at else { continue };
             proof.hosts.retain(|host| {
-                let has_news = proof.at.is_some_and(|at| self.picture.has_news(host, at));
-                !has_news
-                    && !later.iter().any(|change| {
-                        Some(change.finished_at.utc_ms) >= seen_ms
-                            && (change.host == **host || host.as_str() == LOCAL)
-                    })
+                !later.iter().any(|change| {
+                    change.finished_at.utc_ms >= at.utc_ms
+                        && (change.host == **host || host.as_str() == LOCAL)
+                })
             });
+            let changed = proof
+                .hosts
+                .extract_if(.., |host| self.picture.has_news(host, at));
+            for host in changed.collect::<Vec<_>>() {
+                overtaken.push(Proof {
+                    result: ProofResult::Found(Finding::Unknown),
+                    hosts: vec![host],
+                    message: self.describe_news(host),
+                    ..*proof
+                });
+            }
         }
+        proofs.extend(overtaken);
         proofs.retain(|proof| !proof.hosts.is_empty());
         proofs
+    }
+
+    fn describe_news(&self, host: &HostName) -> &'static str {
+        if host.as_str() == LOCAL {
+            "a host has changed since"
+        } else if self.picture.silent_hosts().any(|silent| silent == host) {
+            "the host does not answer now"
+        } else {
+            "the host has changed since"
+        }
     }
 
     /// The gates of a step, as far as they have begun. A later result of a gate replaces the first.

@@ -3,12 +3,12 @@
 use super::{
     cluster::Flags,
     log::ModelContent::Damaged,
-    stories::{answers, story},
+    stories::{answers, power_off, story},
     walk::Simulation,
 };
 use practice::Scenario;
 use ratatui::crossterm::event::KeyCode;
-use session::Event;
+use session::{Command, Event};
 use ui::{ScriptedWizard, report};
 
 fn at_page(step: &str, tell: impl FnOnce(&mut Simulation)) {
@@ -107,7 +107,7 @@ fn a_dead_standby_is_named_in_the_banner_and_once_among_the_unknowns() {
         wizard.screen(walk);
         let standby = (walk.sim.world.leader.unwrap() + 1) % 3;
         let host = super::looks::HOSTS[standby];
-        super::stories::power_off(&mut walk.sim.world, standby);
+        power_off(&mut walk.sim.world, standby);
         walk.look();
         wizard.screen(walk);
         walk.catch_up().unwrap();
@@ -118,6 +118,61 @@ fn a_dead_standby_is_named_in_the_banner_and_once_among_the_unknowns() {
         assert!(
             unknown.unwrap().contains(&format!("results on {host}: ")),
             "{brief}"
+        );
+    });
+}
+
+#[test]
+fn a_dead_host_is_asked_about_before_the_phrase() {
+    for (step, phrase) in [("stop-schedulers", "stop"), ("commit", "overwrite")] {
+        at_page(step, |walk| {
+            let standby = walk.sim.world.leader.map_or(2, |leader| (leader + 1) % 3);
+            let host = super::looks::HOSTS[standby];
+            let field = format!("type to confirm: {phrase}");
+            let dies = |walk: &mut Simulation| power_off(&mut walk.sim.world, standby);
+            walk.compare_views_after(dies).unwrap();
+            let said = page(walk);
+            assert!(said.contains(&format!("Continue without {host}")), "{said}");
+            assert!(!said.contains(&field), "{said}");
+            let (host, reason) = (host.into(), "it is off".to_owned());
+            walk.try_command(&Command::ExcludeHost { host, reason })
+                .unwrap();
+            walk.reach(&answers(Scenario::CorruptLog), step);
+            let said = page(walk);
+            assert!(said.contains(&field), "{said}");
+        });
+    }
+}
+
+#[test]
+fn the_question_about_a_silent_host_goes_when_it_answers() {
+    at_page("stop-schedulers", |walk| {
+        walk.compare_views_after(|walk| walk.sim.world.machines[2].answers = false)
+            .unwrap();
+        assert!(page(walk).contains("s3 does not answer"));
+        walk.compare_views_after(|walk| walk.sim.world.machines[2].answers = true)
+            .unwrap();
+        let said = page(walk);
+        assert!(said.contains("type to confirm: stop"), "{said}");
+        assert!(said.contains("(s3): the host has changed since"), "{said}");
+    });
+}
+
+#[test]
+fn hosts_that_cannot_be_excluded_keep_their_columns_and_lose_their_ticks() {
+    at_page("stop-schedulers", |walk| {
+        power_off(&mut walk.sim.world, 2);
+        let (host, reason) = ("s3".into(), "it is off".to_owned());
+        walk.try_command(&Command::ExcludeHost { host, reason })
+            .unwrap();
+        walk.reach(&answers(Scenario::CorruptLog), "stop-schedulers");
+        walk.compare_views_after(|walk| power_off(&mut walk.sim.world, 1))
+            .unwrap();
+        let page = ui::question_text(&walk.sim.state, &"stop-schedulers".into(), 400);
+        assert!(page.contains("Ready for the later steps (s2)"), "{page}");
+        assert!(
+            page.contains("(s2): the host does not answer now"),
+            "{page}"
         );
     });
 }
@@ -135,7 +190,7 @@ fn a_tick_goes_when_its_scheduler_is_started() {
 fn a_host_that_dies_is_noticed_before_the_phrase_of_the_commit() {
     at_page("commit", |walk| {
         let leader = walk.sim.world.leader.unwrap();
-        let dies = |walk: &mut Simulation| super::stories::power_off(&mut walk.sim.world, leader);
+        let dies = |walk: &mut Simulation| power_off(&mut walk.sim.world, leader);
         walk.compare_views_after(dies).unwrap();
         let said = page(walk);
         assert!(!said.contains("type to confirm: overwrite"), "{said}");
@@ -190,7 +245,7 @@ fn a_look_that_began_before_a_stop_does_not_count_after_it() {
             facts: before.facts,
         };
         let asked_at = before.at;
-        walk.send_result(&session::Command::Saw { sighting, asked_at });
+        walk.send_result(&Command::Saw { sighting, asked_at });
         assert!(walk.sim.state.picture.host(&host).unwrap().is_outdated);
     });
 }
