@@ -67,9 +67,20 @@ pub struct HostFacts {
     pub cells: BTreeMap<String, String>,
 }
 
+impl HostFacts {
+    /// Takes over what a later look knows.
+    fn update(&mut self, later: &Self) {
+        self.answers = later.answers.or(self.answers);
+        self.runs = later.runs.or(self.runs);
+        self.cells.extend(later.cells.clone());
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SeenHost {
     pub facts: HostFacts,
+    /// The last value of each fact, also if the last look could not read it.
+    known: HostFacts,
     pub at: Stamp,
     /// True if an action of this session has ended on the host since.
     pub is_outdated: bool,
@@ -164,8 +175,12 @@ impl Picture {
         match sighting {
             Sighting::Cluster { is_up } => self.see_cluster(*is_up, at),
             Sighting::Host { host, facts } => {
+                let last = self.host(host).filter(|last| !last.is_outdated);
+                let mut known = last.map_or_default(|last| last.known.clone());
+                known.update(facts);
                 let seen = SeenHost {
                     facts: facts.clone(),
+                    known,
                     at,
                     is_outdated: false,
                 };

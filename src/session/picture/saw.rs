@@ -5,17 +5,42 @@ use crate::{
     Event, Stamp, State, StepStatus,
     decide::{DecideResult, DecisionDraft},
 };
-use runbook::model::{Danger, HostName, StepId};
+use runbook::{
+    kind::Kind,
+    model::{Danger, HostName, StepId},
+};
+
+/// A fact that could not be read has not changed for that reason.
+fn differs<T: PartialEq>(before: Option<T>, now: Option<T>) -> bool {
+    before.zip(now).is_some_and(|(before, now)| before != now)
+}
 
 impl State {
-    /// True if the host differs from the last look, although this session has done nothing there.
+    /// True if the host differs from the earlier looks, although this session has done nothing there.
     fn is_news(&self, sighting: &Sighting) -> bool {
         let Sighting::Host { host, facts } = sighting else {
             return false;
         };
-        let last = self.picture.host(host);
-        last.is_some_and(|last| !last.is_outdated && last.facts != *facts)
-            && !self.is_changing(host)
+        let Some(last) = self.picture.host(host).filter(|last| !last.is_outdated) else {
+            return false;
+        };
+        let known = &last.known;
+        let mut cells = facts.cells.iter();
+        let has_changed = differs(known.answers, facts.answers)
+            || cells.any(|(title, cell)| differs(known.cells.get(title), Some(cell)))
+            || differs(known.runs, facts.runs) && !self.awaits_first_stop(host);
+        has_changed && !self.is_changing(host)
+    }
+
+    /// True if the session has neither stopped nor started the service there, and its next stop is for this host. A
+    /// broken service often crashes and restarts until then, which changes nothing about that stop.
+    fn awaits_first_stop(&self, host: &HostName) -> bool {
+        let is_stop = |kind: &Kind| kind.stopped_service().is_some();
+        let mut steps = self.steps_with_models();
+        let next_stop =
+            steps.find(|(step, model)| !step.is_closed() && model.action_kinds().any(is_stop));
+        self.service_changes.iter().all(|own| own.host != *host)
+            && next_stop.is_some_and(|(_, model)| self.runs_on(model, host))
     }
 
     /// A check that the waiting page relies on, and whose host has changed since its last result. A person's own work

@@ -178,6 +178,53 @@ fn hosts_that_cannot_be_excluded_keep_their_columns_and_lose_their_ticks() {
 }
 
 #[test]
+fn a_scheduler_that_keeps_crashing_does_not_outdate_the_page_of_its_stop() {
+    at_page("stop-schedulers", |walk| {
+        let mut wizard = ScriptedWizard::default();
+        wizard.press(walk, &[KeyCode::Char('s'), KeyCode::Char('t')]);
+        wizard.screen(walk);
+        for runs in [false, true, false] {
+            if runs {
+                walk.sim.world.start(1);
+            } else {
+                walk.sim.world.stop(1);
+            }
+            wait(walk, 4_000);
+            walk.look();
+            assert!(!walk.sim.state.is_rechecking());
+            let said = wizard.screen(walk);
+            assert!(
+                said.contains("> st") && !said.contains("outdated"),
+                "{said}"
+            );
+        }
+    });
+}
+
+#[test]
+fn a_look_without_a_result_is_no_change_and_hides_none() {
+    at_page("move-aside", |walk| {
+        let fail_to_look = |walk: &mut Simulation| {
+            wait(walk, 4_000);
+            let sighting = session::Sighting::Host {
+                host: "s2".into(),
+                facts: session::HostFacts::default(),
+            };
+            let asked_at = walk.sim.now;
+            walk.send_result(&Command::Saw { sighting, asked_at });
+            assert!(!walk.sim.state.is_rechecking());
+        };
+        fail_to_look(walk);
+        walk.look();
+        assert!(!walk.sim.state.is_rechecking());
+        fail_to_look(walk);
+        walk.sim.world.start(1);
+        walk.look();
+        assert!(walk.sim.state.is_rechecking());
+    });
+}
+
+#[test]
 fn a_tick_goes_when_its_scheduler_is_started() {
     at_page("move-aside", |walk| {
         walk.compare_views_after(|walk| walk.sim.world.start(1))
