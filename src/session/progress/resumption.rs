@@ -2,7 +2,7 @@
 //! change waits for a key. Checks, watches and their stops never wait.
 
 use crate::{
-    ApplyError, Event, Recheck, SessionLifecycle, Stamp, State, StepRow, StepStatus,
+    ApplyError, Event, Happened, Recheck, SessionLifecycle, Stamp, State, StepRow, StepStatus,
     asking::confirmations::is_complete, awaits_recheck,
 };
 use runbook::{
@@ -16,7 +16,7 @@ pub struct Interruption {
     /// The time of the last record of the process that drove it.
     pub at: Stamp,
     pub step: StepId,
-    /// False if the step was waiting for its confirmation.
+    /// False if the step was waiting for its confirmation, or was refused before its first change.
     pub had_begun: bool,
 }
 
@@ -129,7 +129,9 @@ impl State {
                     (self.current_step().filter(|_| has_begun)).map(|step| Interruption {
                         at: self.last_driven_at(),
                         step: step.id.clone(),
-                        had_begun: step.status == StepStatus::Active,
+                        had_begun: step.status == StepStatus::Active
+                            && (self.happened(&step.id) != Happened::No
+                                || !step.rows.iter().all(|row| row.was_refused)),
                     });
                 self.resumption.key = if *asks_first && has_begun {
                     Key::Awaited

@@ -9,7 +9,7 @@ use super::{
 };
 use driver::exit::Exit;
 use practice::Scenario;
-use session::{Command, Event};
+use session::{Command, Event, Outcome};
 use ui::{ScriptedWizard, checklist_text};
 
 impl Simulation<'_> {
@@ -77,6 +77,22 @@ fn after_an_abort_nothing_counts_as_done_that_was_not() {
         .unwrap();
         walk.end_with(&text, Exit::NotServing);
         insta::assert_snapshot!("aborted", walk.checklist());
+    });
+}
+
+#[test]
+fn a_commit_that_was_refused_was_not_under_way() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog);
+        walk.reach(&text, "commit");
+        walk.sim.world.next_outcome = Some(Outcome::refused("a test".to_owned()));
+        walk.follow_file(&text, &|walk| {
+            walk.sim.state.problem(walk.sim.now).is_some()
+        });
+        walk.kill_and_resume();
+        let interruption = walk.sim.state.interruption().unwrap();
+        assert_eq!(interruption.step.as_str(), "commit");
+        assert!(!interruption.had_begun);
     });
 }
 
