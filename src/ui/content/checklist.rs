@@ -300,10 +300,16 @@ fn status_of_closed(state: &State, parts: &[Part<'_>]) -> StepDisplayStatus {
     let is_partly_undone = |step: &&StepState| {
         is_given_up(step) && state.has_begun_undo(&step.id) && !state.is_undone(step)
     };
+    let only_reads =
+        |step: &&StepState| (state.runbook_step(&step.id)).is_some_and(|own| !own.has_changes());
+    let lacks_only_checks =
+        !is_aborted(state) && left.iter().all(only_reads) && steps.clone().any(StepState::is_done);
     if changed.iter().any(is_partly_undone) {
         StepDisplayStatus::Incomplete
     } else if left.is_empty() {
         StepDisplayStatus::Done
+    } else if lacks_only_checks {
+        StepDisplayStatus::Incomplete
     } else if changed.is_empty() {
         StepDisplayStatus::Skipped
     } else if !changed.iter().any(|step| state.has_known_change(step)) {

@@ -81,6 +81,16 @@ fn after_an_abort_nothing_counts_as_done_that_was_not() {
 }
 
 #[test]
+fn one_skipped_check_leaves_its_item_done_in_part() {
+    story([Some(Damaged); 3], |walk| {
+        let text = answers(Scenario::CorruptLog) + "skip: { watch-leader: too slow }\n";
+        walk.reach(&text, "decide");
+        let list = walk.checklist();
+        assert!(list.contains("Look at the cluster: done in part"), "{list}");
+    });
+}
+
+#[test]
 fn a_commit_that_was_refused_was_not_under_way() {
     story([Some(Damaged); 3], |walk| {
         let text = answers(Scenario::CorruptLog);
