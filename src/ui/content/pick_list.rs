@@ -237,6 +237,14 @@ fn fit_to(columns: &mut Vec<ListColumn>, space: usize) {
         column.cuts_front |= reduction > 0;
     }
     while line_width(columns) > space {
+        // What would be left of it tells less than the other columns.
+        let mut later = columns.iter().skip(1);
+        if let Some(at) = later.position(|column| {
+            column.name == "name" && column.cuts_front && column.width <= COLUMN_WIDTH_MIN
+        }) {
+            drop_column(columns, at + 1);
+            continue;
+        }
         let long = columns
             .iter_mut()
             .filter(|column| column.width > COLUMN_WIDTH_MIN && !column.is_right_aligned);
@@ -254,10 +262,14 @@ fn fit_to(columns: &mut Vec<ListColumn>, space: usize) {
             widest.width -= 1;
             continue;
         };
-        columns.remove(dropped + 1);
-        for column in columns.iter_mut() {
-            column.width = column.natural_width;
-        }
+        drop_column(columns, dropped + 1);
+    }
+}
+
+fn drop_column(columns: &mut Vec<ListColumn>, at: usize) {
+    columns.remove(at);
+    for column in columns {
+        column.width = column.natural_width;
     }
 }
 
@@ -438,6 +450,18 @@ mod tests {
             assert!(layout.lines[1].0.starts_with("x ") && !layout.lines[1].1 && layout.lines[0].1);
         }
         assert_eq!(lay_out(theme, &entries, &show, 200).shortened, [""; 0]);
+    }
+
+    #[test]
+    fn a_name_at_the_end_goes_before_a_loss_is_cut() {
+        let impact = "kills 13, starts 4 new";
+        let entries = ["21-54-a1ec-replayed", "21-53"].map(
+            |end| json!({ "impact": impact, "name": format!("scheduler-backup-2027-01-09-{end}") }),
+        );
+        let show = ["impact", "name"].map(str::to_owned);
+        let layout = lay_out(Theme::default(), &entries, &show, 36);
+        assert_eq!(layout.lines[0].0.trim(), impact);
+        assert_eq!(layout.shortened, ["name"]);
     }
 
     #[test]
