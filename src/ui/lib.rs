@@ -29,6 +29,7 @@ pub use content::pending_decision::{Offer, decision_question, offers, proposed_a
 pub use content::story::Story;
 pub use content::switch::switches;
 pub use dialog::{abandon_text, by_hand_text, messages_text, problem_text, undo_text};
+pub use drawing::compose::grouped;
 pub use drawing::svg::snapshot_svg;
 pub use drawing::theme::TextRole;
 pub use drawing::theme::{Colours, SymbolSet, Theme};

@@ -28,7 +28,8 @@ const PROGRAMS_MAX: Duration = Duration::from_secs(5);
 /// Why a later step would not pass.
 struct Obstacle {
     finding: Finding,
-    /// With the title of the step.
+    /// The step's title in quotes, unless `why` has it.
+    step: Option<String>,
     why: String,
     way_past: Option<WayPast>,
 }
@@ -70,14 +71,16 @@ impl Probe for Possible {
             .into_iter()
             .map(|(step, finding, why)| Obstacle {
                 finding,
-                why: format!("\u{201c}{step}\u{201d}: {why}"),
+                step: Some(format!("\u{201c}{step}\u{201d}")),
+                why,
                 way_past: None,
             });
         let of_actions = results.iter().filter_map(|(action, prediction)| {
             let prediction = prediction.as_ref()?;
             (prediction.possible != Finding::Holds).then(|| Obstacle {
                 finding: prediction.possible,
-                why: format!("{}: {}", step_label(action), prediction.summary),
+                step: Some(step_label(action)),
+                why: prediction.summary.clone(),
                 way_past: action.way_past.clone(),
             })
         });
@@ -95,6 +98,7 @@ impl Probe for Possible {
             .map(describe_missing);
         let of_programs = missing.map(|why| Obstacle {
             finding: Finding::Fails,
+            step: None,
             why,
             way_past: None,
         });
@@ -103,8 +107,9 @@ impl Probe for Possible {
             .chain(of_actions)
             .chain(of_programs)
             .collect();
-        let refused = reasons(&obstacles, Finding::Fails);
-        let unknown = reasons(&obstacles, Finding::Unknown);
+        let mut named = BTreeSet::new();
+        let refused = reasons(&obstacles, Finding::Fails, &mut named);
+        let unknown = reasons(&obstacles, Finding::Unknown, &mut named);
         let details = results
             .iter()
             .flat_map(|(action, prediction)| detail_lines(action, prediction.as_ref()))
@@ -256,19 +261,23 @@ async fn check_early(context: &Context<'_>, check: &LaterCheck) -> Option<Obstac
         report.finding == Finding::Unknown || must_pass && report.finding == Finding::Fails;
     counts.then(|| Obstacle {
         finding: report.finding,
-        why: format!("\u{201c}{}\u{201d}: {}", check.step, report.seen),
+        step: Some(format!("\u{201c}{}\u{201d}", check.step)),
+        why: report.seen,
         way_past: check.way_past.clone(),
     })
 }
 
-fn reasons(obstacles: &[Obstacle], finding: Finding) -> Vec<&str> {
-    let found = obstacles
+/// Each cause is named once, with the first step that it stops.
+fn reasons<'a>(
+    obstacles: &'a [Obstacle],
+    finding: Finding,
+    named: &mut BTreeSet<&'a str>,
+) -> Vec<String> {
+    obstacles
         .iter()
-        .filter(|obstacle| obstacle.finding == finding);
-    let mut reasons: Vec<&str> = found.map(|obstacle| obstacle.why.as_str()).collect();
-    // Two actions of a step can have the same reason.
-    reasons.dedup();
-    reasons
+        .filter(|obstacle| obstacle.finding == finding && named.insert(&obstacle.why))
+        .map(|Obstacle { step, why, .. }| phrase("", step.as_ref(), ": ") + why)
+        .collect()
 }
 
 fn step_label(action: &LaterAction) -> String {
@@ -295,5 +304,30 @@ fn detail_lines(action: &LaterAction, prediction: Option<&ActionPrediction>) -> 
                 .collect()
         }
         (_, None) => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cause_that_stops_several_steps_is_named_once() {
+        let obstacles = [
+            (Finding::Unknown, "Stop", "no flags"),
+            (Finding::Fails, "Isolate", "no flags"),
+            (Finding::Fails, "Rename", "no flags"),
+            (Finding::Unknown, "Start", "no answer"),
+        ];
+        let obstacles = obstacles.map(|(finding, step, why)| Obstacle {
+            finding,
+            step: Some(step.to_owned()),
+            why: why.to_owned(),
+            way_past: None,
+        });
+        let mut named = BTreeSet::new();
+        let said = [Finding::Fails, Finding::Unknown]
+            .map(|finding| reasons(&obstacles, finding, &mut named));
+        assert_eq!(said, [["Isolate: no flags"], ["Start: no answer"]]);
     }
 }

@@ -21,7 +21,10 @@ use session::{
     Question, RenderContext, RowStatus, SessionLifecycle, State, StepQuestion, StepRow, StepState,
     StepStatus, block_reasons, row_gates,
 };
-use text::units::Stamp;
+use text::{
+    compose::{JoinExt as _, text_if},
+    units::Stamp,
+};
 
 /// How often the state is read if nothing changes, because checks can run out of time.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -757,20 +760,36 @@ fn count_reopened_before(state: &State, id: &StepId) -> u32 {
     u32::try_from(before.filter(|step| step.reopen_reason.is_some()).count()).unwrap_or(u32::MAX)
 }
 
+/// Hosts share a reason that differs only by their names.
+fn by_cause(reasons: &[(Option<HostName>, String)]) -> String {
+    let keyed = reasons.iter().map(|reason| match reason {
+        (Some(host), why) => (why.replace(host.as_str(), ""), reason),
+        (None, why) => (why.clone(), reason),
+    });
+    let causes = ui::grouped(keyed).into_iter().filter_map(|(_, reasons)| {
+        let ((host, why), others) = reasons.split_first()?;
+        let names = others
+            .iter()
+            .filter_map(|(host, _)| host.as_ref())
+            .joined(", ");
+        let others = text_if(!names.is_empty(), format!(" (likewise {names})"));
+        Some(
+            host.as_ref()
+                .map_or_default(|host| format!("{host}{others}: "))
+                + why,
+        )
+    });
+    causes.joined("; ")
+}
+
 pub(super) fn describe_block(
     state: &State,
     model: &Step,
     answers: &AnswersFile,
     now: Stamp,
 ) -> String {
-    let lines = block_reasons(state, &model.id, now)
-        .into_iter()
-        .map(|(host, why)| match host {
-            Some(host) => format!("{host}: {why}"),
-            None => why,
-        });
-    let lines = lines.collect::<Vec<_>>().join("; ");
-    let hint = text::compose::text_if(
+    let lines = by_cause(&block_reasons(state, &model.id, now));
+    let hint = text_if(
         model.gates.iter().any(Gate::allows_override),
         format!(
             " (`override: {{ {}: WHY }}` in the answers file accepts it without this check)",
@@ -899,6 +918,20 @@ phases:
         assert_eq!(
             [500, 601].map(|second| gives_up(&answers(None), second)),
             [false, true]
+        );
+    }
+
+    #[test]
+    fn hosts_with_the_same_cause_share_its_sentence() {
+        let reasons = [
+            ("s1", "/s1/flags is missing"),
+            ("s2", "the disk is full"),
+            ("s3", "/s3/flags is missing"),
+        ];
+        let reasons = reasons.map(|(host, why)| (Some(host.into()), why.to_owned()));
+        assert_eq!(
+            by_cause(&reasons),
+            "s1 (likewise s3): /s1/flags is missing; s2: the disk is full"
         );
     }
 
