@@ -435,9 +435,12 @@ pub fn how_to_continue(sessions: &SessionStore, holder: &FoundLock, cluster: &st
                 "It is over. When nobody has it open, remove its lock: `firstlight sessions --cluster {cluster} --unmark {id}`"
             )
         }
-        _ if local_session_dir(sessions, holder).is_some() => {
-            format!("Continue it with `firstlight resume {id}`")
-        }
+        _ if local_session_dir(sessions, holder).is_some() => match sessions.holder(id) {
+            Ok(Some(driver)) => {
+                format!("It is driven by {driver}. `firstlight brief {id}` tells its state")
+            }
+            Ok(None) | Err(_) => format!("Continue it with `firstlight resume {id}`"),
+        },
         _ => format!(
             "Speak with {}. If that machine is lost, take the session over: `firstlight resume --from {host} --cluster {cluster}`",
             lock.operator

@@ -18,13 +18,15 @@ use crate::{
 };
 use actions::{Secrets, keep_memory_private};
 use engine::journal::SessionStore;
-use session::State;
+use session::{Problem, State};
 use ui::report::{StatusReport, Subject};
 
 /// Permissions of everybody but the file's owner.
 const GROUP_AND_OTHERS: u32 = 0o077;
 /// How often the output of long actions is printed.
 const OUTPUT_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the run looks for a problem that it has not named yet. Most are over sooner.
+const WAIT_NOTICE_INTERVAL: Duration = Duration::from_secs(10);
 /// The largest file with a secret in its first line.
 const SECRET_FILE_BYTES_MAX: usize = 1024 * 1024;
 
@@ -65,6 +67,17 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
             print_output();
         }
     };
+    let explaining = async {
+        let mut told = None;
+        loop {
+            tokio::time::sleep(WAIT_NOTICE_INTERVAL).await;
+            let problem = running.state().problem(engine::system_clock());
+            if let Some(problem) = problem.filter(|new| told.as_ref() != Some(&new.headline)) {
+                tell!("firstlight: {}", describe_wait(&problem));
+                told = Some(problem.headline);
+            }
+        }
+    };
     let driving = drive(running.handle.clone(), answers, |entry, state| {
         print_output();
         hosts::lock(&printer).print_event(entry, state);
@@ -72,6 +85,7 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
     let ended = tokio::select! {
         ended = running.until_signal(driving) => ended,
         never = following => never,
+        never = explaining => never,
     };
     let (exit, why) = ended.unwrap_or_else(|why| (Exit::Left, why));
     if !running.state().is_over() {
@@ -98,6 +112,12 @@ pub async fn run(running: &RunningSession, answers: &AnswersFile, format: EventF
         );
     }
     exit
+}
+
+fn describe_wait(problem: &Problem) -> String {
+    let detail = problem.detail.lines().next().unwrap_or_default();
+    let line = format!("waiting: {}. {detail}", problem.headline);
+    text::clean::line(line).to_string()
 }
 
 /// Reads an answers file.

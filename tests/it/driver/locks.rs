@@ -2,9 +2,10 @@
 
 use std::{
     fs,
+    io::{BufRead as _, BufReader},
     os::unix::fs::{PermissionsExt as _, chown},
     path::PathBuf,
-    process::Command,
+    process::{Command, Stdio},
 };
 
 use testing::needs;
@@ -58,15 +59,19 @@ impl Site {
         self.0.path().join(name)
     }
 
-    /// Runs the program on an engineer's machine, and returns its output in one line.
-    fn firstlight(&self, machine: &str, args: &str) -> String {
-        let ran = Command::new(crate::binary())
+    fn command(&self, machine: &str, args: &str) -> Command {
+        let mut command = Command::new(crate::binary());
+        command
             .args(args.split(' '))
             .current_dir(self.0.path())
             .env("XDG_STATE_HOME", self.path(machine))
-            .env("XDG_CONFIG_HOME", self.path(machine))
-            .output()
-            .unwrap();
+            .env("XDG_CONFIG_HOME", self.path(machine));
+        command
+    }
+
+    /// Runs the program on an engineer's machine, and returns its output in one line.
+    fn firstlight(&self, machine: &str, args: &str) -> String {
+        let ran = self.command(machine, args).output().unwrap();
         let said = String::from_utf8([ran.stderr, ran.stdout].concat()).unwrap();
         said.split_whitespace().collect::<Vec<_>>().join(" ")
     }
@@ -94,6 +99,33 @@ fn a_sticky_directory_keeps_a_second_session_out() {
         .permissions()
         .mode();
     assert_eq!(mode & 0o777, 0o700);
+}
+
+#[test]
+fn a_run_that_waits_says_why_and_nobody_is_told_to_resume_it() {
+    let site = Site::new(0o1777);
+    let gate = format!(
+        "{} }} }}\n            within: 1s",
+        site.path("late").display()
+    );
+    let runbook = RUNBOOK.replace("/no/such } }", &gate);
+    fs::write(site.path("change.yaml"), runbook).unwrap();
+    fs::write(site.path("answers.yaml"), ANSWERS.replace("1s", "2min")).unwrap();
+    let args = "run ./change.yaml --cluster ./shop.yaml --answers answers.yaml";
+    let mut command = site.command("first", args);
+    command.stdout(Stdio::null()).stderr(Stdio::piped());
+    let mut first = command.spawn().unwrap();
+    let mut lines = BufReader::new(first.stderr.take().unwrap()).lines();
+    let notice = lines.find(|line| line.as_ref().unwrap().contains("waiting: "));
+    let second = site.firstlight("first", &format!("{args} --beside"));
+    fs::write(site.path("late"), "").unwrap();
+    assert!(first.wait().unwrap().success());
+    let notice = notice.unwrap().unwrap();
+    assert!(
+        notice.contains("has not passed") && notice.contains("late"),
+        "{notice}"
+    );
+    assert!(second.contains("It is driven by"), "{second}");
 }
 
 #[test]

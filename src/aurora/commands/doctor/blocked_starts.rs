@@ -88,12 +88,15 @@ fn unblock_advice(mark: &StartBlock, sessions: &[SessionListing]) -> String {
     match sessions
         .iter()
         .find(|listing| listing.id == *id)
-        .map(|listing| &listing.status)
+        .map(|listing| (&listing.status, &listing.held_by))
     {
-        Some(StoredStatus::Unfinished) => {
+        Some((StoredStatus::Unfinished, Some(driver))) => {
+            format!("session {id} is driven by {driver}; do not repair it by hand")
+        }
+        Some((StoredStatus::Unfinished, None)) => {
             format!("continue the session with `firstlight resume {id}`; do not repair it by hand")
         }
-        Some(StoredStatus::Ended { .. } | StoredStatus::Damaged { .. }) => {
+        Some((StoredStatus::Ended { .. } | StoredStatus::Damaged { .. }, _)) => {
             format!("session {id} cannot continue, `firstlight sessions` says why; {by_hand}")
         }
         None => {
