@@ -112,7 +112,10 @@ fn a_dead_standby_is_named_in_the_banner_and_once_among_the_unknowns() {
         wizard.screen(walk);
         walk.catch_up().unwrap();
         let said = crate::screen::flowed(&wizard.screen(walk));
-        assert!(said.contains(&format!("CHANGED {host}: ")), "{said}");
+        assert!(
+            said.contains(&format!("CHANGED {host} does not answer")),
+            "{said}"
+        );
         let brief = report::brief(&walk.sim.state, walk.sim.now, true);
         let unknown = brief.lines().find(|line| line.starts_with("unknown"));
         assert!(

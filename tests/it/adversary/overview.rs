@@ -7,6 +7,7 @@ use super::{
     stories::{SURVIVOR, answers, story},
     walk::Simulation,
 };
+use crate::session::sim::{Healthy, Sim};
 use driver::exit::Exit;
 use practice::Scenario;
 use session::{Command, Event, Outcome};
@@ -82,12 +83,27 @@ fn after_an_abort_nothing_counts_as_done_that_was_not() {
 
 #[test]
 fn one_skipped_check_leaves_its_item_done_in_part() {
-    story([Some(Damaged); 3], |walk| {
-        let text = answers(Scenario::CorruptLog) + "skip: { watch-leader: too slow }\n";
-        walk.reach(&text, "decide");
-        let list = walk.checklist();
-        assert!(list.contains("Look at the cluster: done in part"), "{list}");
-    });
+    let runbook = r#"
+format: 1
+id: look
+title: Look
+outline:
+  - title: Prepare
+    items: [{ title: Look, from: first }]
+phases:
+  - title: Prepare
+    steps:
+      - { id: first, title: First, danger: reads, confirm: key, do: [{ command: { argv: ["true"], reads: true } }] }
+      - { id: second, title: Second, danger: reads, confirm: key, may_skip: true, do: [{ command: { argv: ["true"], reads: true } }] }
+"#;
+    let mut sim = Sim::new(runbook, runbook::Mode::Recovery, Healthy);
+    sim.begin();
+    sim.run().unwrap();
+    sim.settle(10);
+    let (step, reason) = ("second".into(), "too slow".to_owned());
+    sim.send(&Command::Skip { step, reason }).unwrap();
+    let list = checklist_text(&sim.state, sim.now);
+    assert!(list.contains("Look: done in part"), "{list}");
 }
 
 #[test]
