@@ -153,7 +153,10 @@ async fn aurora_admin_is_not_left_waiting_at_a_closed_port() {
         let admin_tool = Some(AdminTool {
             program: ["sh", "-c", script].map(str::to_owned).into(),
             auth_mechanism: None,
-            host: std::sync::Arc::new(hosts::LocalHost::new("local".into(), None)),
+            host: std::sync::Arc::new(hosts::LocalHost::new(
+                "local".into(),
+                Some(crate::binary().as_ref()),
+            )),
         });
         SchedulerClient::new(
             &format!("http://{closed}"),

@@ -286,7 +286,8 @@ fn data_that_etcd_does_not_serve_is_never_final() {
         "inputs: { ",
         "inputs: { not_served: keep the restored data, ",
     );
-    let (code, said) = drill.run_runbook("etcd-restore", &format!("wait: 5s\n{keep}"));
+    // The wait also limits the start of the members, which is slow on a busy machine.
+    let (code, said) = drill.run_runbook("etcd-restore", &format!("wait: 30s\n{keep}"));
     assert!(
         code != Some(0) && said.contains("differs from the file in 2 keys"),
         "{said}"

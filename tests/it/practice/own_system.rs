@@ -263,7 +263,7 @@ fn resume_restarts_the_system_and_continues_the_session() {
     let good = system.rig.file("good.yaml", &answers);
     let ran = system
         .rig
-        .run(&["resume", "last", "--answers", &good])
+        .run(&["resume", "last", "--answers", &good, "--verbose"])
         .expect(0);
     assert!(ran.out.contains("start service clock (b)"), "{}", ran.out);
     assert!(!clock("a") && !clock("b"));
