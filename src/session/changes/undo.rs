@@ -8,7 +8,7 @@ use crate::{
     state::{Attempt, EndReason, State, UndoEntry, UndoStatus},
 };
 use runbook::{
-    kind::Kind,
+    kind::{Kind, Role},
     model::{
         Action, Condition, Confirm, ConfirmedWith, Danger, HostName, Phase, PhaseId, RowOrder,
         Runbook, Step, StepId, Target, UNDO_STEP_ID, UndoPolicy,
@@ -38,6 +38,26 @@ impl State {
                 && replaces_nothing
                 && runs_always(&step.id)
                 && !runs_always(changed_by))
+    }
+
+    /// The step whose change decides whether this one is final. The undo of an interrupted change would replace what a
+    /// later step has put in the same place, so the two become final together.
+    pub fn deciding_step<'a>(&'a self, entry: &'a UndoEntry) -> &'a StepId {
+        if !entry.is_partial {
+            return &entry.step;
+        }
+        let mut later = self.undo.iter().rev().take_while(|own| own.id != entry.id);
+        let replacing = later.find(|other| {
+            let is_same_place = matches!(
+                (other.kind.role(), entry.kind.role()),
+                (Some(Role::Restores { to, .. }), Some(Role::Restores { to: own, .. })) if to == own
+            );
+            is_same_place
+                && other.host == entry.host
+                && !other.is_partial
+                && !other.status.is_taken_back()
+        });
+        &replacing.unwrap_or(entry).step
     }
 
     /// True if the change of this step stays after an abort. Releases up to 0.8.0 have reversed some such steps; an undo

@@ -214,7 +214,7 @@ impl DecisionDraft<'_> {
             .iter()
             .filter(|entry| entry.status == UndoStatus::Open && !entry.is_temporary)
             .filter(|entry| {
-                self.state.settles(model, &entry.step)
+                self.state.settles(model, self.state.deciding_step(entry))
                     || entry.step == *id && self.state.own_point_of_no_return(entry).is_some()
             })
             .filter(|entry| {

@@ -533,7 +533,7 @@ impl State {
         let by_others = self.point_passed_by_others();
         let mut passed = self.passed_points().chain(by_others);
         passed
-            .find(|step| step.settles.contains(&entry.step))
+            .find(|step| step.settles.contains(self.deciding_step(entry)))
             .or_else(|| self.own_point_of_no_return(entry))
             .or_else(|| self.watch_that_forbids(entry))
     }

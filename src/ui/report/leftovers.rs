@@ -256,7 +256,7 @@ impl ChangeEntry {
         let open = matches!(change_state, ChangeState::Open | ChangeState::NotUndone(_));
         if open
             && let Some((model, _)) = state.pending_point_of_no_return()
-            && model.settles.contains(&entry.step)
+            && model.settles.contains(state.deciding_step(entry))
         {
             status = format!(
                 "do NOT undo it before you know whether “{}” has happened",

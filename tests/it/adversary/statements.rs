@@ -83,7 +83,7 @@ fn commit(walk: &Simulation, account: &StatusReport, checklist: &str) -> Result<
         let renaming = state.step_title(&"move-aside".into()).to_owned();
         ensure(
             dialog.contains("cannot be undone") && !undone.any(|line| line.contains(&renaming)),
-            "an abort after the commit",
+            &format!("an abort after the commit:\n{dialog}"),
         )?;
     }
     Ok(())

@@ -9,6 +9,7 @@ mod failed_answers;
 mod host_by_host;
 mod ignores_stop;
 mod interference;
+mod interrupted_change;
 mod kept;
 mod later;
 mod left_out;
