@@ -192,11 +192,19 @@ impl State {
 
     /// The stops that no start has followed, on the included hosts.
     fn last_stops(&self) -> impl DoubleEndedIterator<Item = &ServiceChange> + Clone {
+        self.last_service_changes()
+            .filter(|change| !change.is_start)
+    }
+
+    /// The last start or stop of each service, on the included hosts.
+    pub(crate) fn last_service_changes(
+        &self,
+    ) -> impl DoubleEndedIterator<Item = &ServiceChange> + Clone {
         let changes = self.service_changes.iter().enumerate();
-        changes.filter_map(|(at, stop)| {
+        changes.filter_map(|(at, change)| {
             let mut later = self.service_changes.iter().skip(at + 1);
-            let is_last = !stop.is_start && !later.any(|later| later.is_same_service(stop));
-            (is_last && self.exclusion(&stop.host).is_none()).then_some(stop)
+            let is_last = !later.any(|later| later.is_same_service(change));
+            (is_last && self.exclusion(&change.host).is_none()).then_some(change)
         })
     }
 

@@ -98,11 +98,11 @@ impl State {
 
     /// What the picture says against the session's own record. `served` is when a check has found the cluster up.
     fn status_in_picture(&self, served: Option<Stamp>) -> Option<OutageStatus> {
-        let (seen, _) = self.picture.serving().filter(|_| !self.is_over())?;
+        let (seen, looked_at) = self.picture.serving().filter(|_| !self.is_over())?;
         match served.filter(|_| !self.keeps_down()) {
             Some(at) => (!seen.is_up && seen.since.utc_ms > at.utc_ms && !seen.began_earlier)
                 .then_some(OutageStatus::DownAgain(seen.since)),
-            None => (seen.is_up && self.is_after_stops(seen.since))
+            None => (seen.is_up && self.is_after_stops(looked_at))
                 .then_some(OutageStatus::SeenUp(seen.since)),
         }
     }

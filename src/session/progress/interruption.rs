@@ -78,7 +78,10 @@ impl State {
         let holds = !self.has_begun_undo(&last.id)
             && !self.has_outdated_stop()
             && running.is_none()
-            && !later.any(|(step, model)| model.leaves.is_some() && self.is_half_done(step));
+            && !later.any(|(step, model)| {
+                model.leaves.is_some()
+                    && (self.is_half_done(step) || self.outlives_going_back(step))
+            });
         let point = self.point_of_no_return();
         let permanent = point.and_then(|(model, happened)| match happened {
             Happened::Yes if model.id == last.id && holds => None,
@@ -102,6 +105,12 @@ impl State {
             && !step.was_done
             && !step.id.is_of_team()
             && self.happened(&step.id) != Happened::No
+    }
+
+    /// True if a step counts as not run, although a service still runs because of it.
+    fn outlives_going_back(&self, step: &StepState) -> bool {
+        let mut changes = self.last_service_changes();
+        step.started_at.is_none() && changes.any(|change| change.is_start && change.step == step.id)
     }
 
     /// The steps with changes that are known to be outdated, in their order.

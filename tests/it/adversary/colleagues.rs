@@ -3,7 +3,7 @@
 use super::{
     cluster::Flags,
     log::ModelContent::Damaged,
-    stories::{answers, power_off, story},
+    stories::{HEALTHY, answers, power_off, story},
     walk::Simulation,
 };
 use practice::Scenario;
@@ -297,5 +297,38 @@ fn a_look_that_began_before_a_stop_does_not_count_after_it() {
         let asked_at = before.at;
         walk.send_result(&Command::Saw { sighting, asked_at });
         assert!(walk.sim.state.picture.host(&host).unwrap().is_outdated);
+    });
+}
+
+#[test]
+fn a_cluster_that_still_serves_after_a_stop_by_hand_is_not_called_down() {
+    story(HEALTHY, |walk| {
+        walk.reach(&answers(Scenario::Healthy), "stop-schedulers");
+        walk.look();
+        wait(walk, 4_000);
+        let by_hand = Command::ByHand {
+            step: "stop-schedulers".into(),
+            host: None,
+            reason: "a colleague says that they are stopped".to_owned(),
+        };
+        walk.try_command(&by_hand).unwrap();
+        wait(walk, 4_000);
+        walk.look();
+        let brief = report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(brief.contains("west is UP"), "{brief}");
+    });
+}
+
+#[test]
+fn going_back_behind_the_start_does_not_make_the_schedulers_stopped() {
+    at_page("start-normal", |walk| {
+        walk.reach(&answers(Scenario::CorruptLog), "sweep-time");
+        walk.sim.world.master = false;
+        walk.run_until_user_needed().unwrap();
+        let (step, reason) = ("logs-at-rest".into(), "to look again".to_owned());
+        walk.try_command(&Command::GoBack { step, reason }).unwrap();
+        let brief = report::brief(&walk.sim.state, walk.sim.now, true);
+        assert!(brief.contains("The backup is committed"), "{brief}");
+        assert!(!brief.contains("are stopped"), "{brief}");
     });
 }
