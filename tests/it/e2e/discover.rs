@@ -284,6 +284,8 @@ fn discover_writes_a_stable_inventory_that_doctor_checks() {
             "backup_dir",
             "log_file",
             "mesos_log",
+            "off_file",
+            "full_file",
         ] {
             assert_eq!(
                 found.host_var(&scheduler.name, var),

@@ -102,8 +102,10 @@ impl PracticeHome {
     pub fn add_facts(&self, facts: &mut DiscoveredFacts) {
         let from = "the plan of the practice cluster";
         let vars = practice::host_vars(&self.layout, &self.scheduler);
-        if let Some(at) = vars.get("outside_at") {
-            facts.replace("outside_at", at.clone(), from);
+        for name in ["outside_at", "off_file", "full_file"] {
+            if let Some(value) = vars.get(name) {
+                facts.replace(name, value.clone(), from);
+            }
         }
         facts.replace("speed", self.plan.speed, from);
         if !self.has_zookeeper() {
