@@ -404,7 +404,7 @@ mod tests {
     #[test]
     fn words_are_found_in_another_order_or_spelling() {
         let full = render(Some("disk"), Some("full")).unwrap();
-        assert!(full.contains("A disk is full on s2"), "{full}");
+        assert!(full.contains("Delete nothing in"), "{full}");
         let taken = render(Some("takeover"), None).unwrap();
         assert!(taken.contains("== outage: Take over"), "{taken}");
     }
