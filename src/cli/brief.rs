@@ -16,11 +16,9 @@ pub fn run(id: Option<String>) -> anyhow::Result<()> {
             "OUT OF DATE: another session has continued this work. See: firstlight brief {next}\n"
         ))?;
     }
-    print(&ui::report::brief(
-        &state,
-        system_clock(),
-        listing.held_by.is_some(),
-    ))?;
+    // After the end, what the wizard sees no longer gets into the record.
+    let is_driven = listing.held_by.is_some() && !state.is_over();
+    print(&ui::report::brief(&state, system_clock(), is_driven))?;
     crate::drills::people_of(&sessions, &listing.id).map_or(Ok(()), |people| {
         print(&format!("drill      with {people}\n"))
     })

@@ -1,6 +1,6 @@
 //! Whether the cluster is up or down, and since when, as far as the journal knows. Every view takes it from here.
 
-use crate::{Stamp, State};
+use crate::{Availability, ClusterHealth, Stamp, State};
 use text::{
     compose::{only_if, prefixed},
     words::{clock_difference_ms, duration, time_of_day, utc_time},
@@ -129,10 +129,13 @@ impl State {
     }
 
     /// The tense for the process that drives the session. Its checks from before a resume are past, and so are those of
-    /// a session that ended a while ago.
+    /// a session that ended a while ago, or whose cluster has changed since.
     pub fn tense_at(&self, now: Stamp) -> Tense {
         let is_recent = match self.cluster_health().filter(|_| self.is_over()) {
-            Some(health) => clock_difference_ms(health.checked_at.utc_ms, now.utc_ms) < PRESENT_MS,
+            Some(health) => {
+                clock_difference_ms(health.checked_at.utc_ms, now.utc_ms) < PRESENT_MS
+                    && !self.has_changed_since(&health)
+            }
             None if self.picture.serving().is_some() || self.keeps_down() => true,
             None => (self.serving_since.zip(self.resumed_at))
                 .is_none_or(|(seen, resumed)| seen.utc_ms >= resumed.utc_ms),
@@ -142,6 +145,14 @@ impl State {
         } else {
             Tense::Past
         }
+    }
+
+    /// True if the picture has the cluster go down or come up after these checks.
+    fn has_changed_since(&self, health: &ClusterHealth) -> bool {
+        let was_up = health.availability != Availability::Down;
+        self.picture.serving().is_some_and(|(seen, _)| {
+            seen.is_up != was_up && seen.since.utc_ms > health.checked_at.utc_ms
+        })
     }
 
     /// The sentences that begin a brief, a report and the closing lines; `None` if there is nothing to say yet.
@@ -192,7 +203,10 @@ impl State {
             (OutageStatus::Unconfirmed, _) => {
                 format!("{cluster} was started again, but no check shows that it is up.")
             }
-            (OutageStatus::Found, _) => format!("{cluster} was found DOWN."),
+            (OutageStatus::Found, _) => format!(
+                "{cluster} was found DOWN at the start of this session, {}.",
+                utc_time(self.session.opened_at.utc_ms)
+            ),
             (OutageStatus::Kept, Tense::Past) => format!(
                 "{}, {cluster} was DOWN, since {}.",
                 on_date(self.last_driven_at()),

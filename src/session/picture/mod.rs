@@ -128,8 +128,14 @@ impl Picture {
         all.filter_map(|(host, seen)| (seen.facts.answers == Some(false)).then_some(host))
     }
 
-    /// The first host that differs from an earlier picture.
+    /// What differs from an earlier picture: whether the cluster serves, or else the first host.
     pub fn first_change(&self, earlier: &Self) -> Option<Sighting> {
+        if let Some((now, then)) = self.serving.zip(earlier.serving)
+            && now.is_up != then.is_up
+        {
+            let is_up = Some(now.is_up);
+            return Some(Sighting::Cluster { is_up });
+        }
         let mut all = self.hosts.iter();
         let (host, seen) = all.find(|(host, seen)| {
             earlier

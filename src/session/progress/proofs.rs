@@ -101,11 +101,11 @@ impl State {
 
     fn describe_news(&self, host: &HostName) -> &'static str {
         if host.as_str() == LOCAL {
-            "a host has changed since"
+            "true earlier, but a host has changed"
         } else if self.picture.silent_hosts().any(|silent| silent == host) {
             "the host does not answer now"
         } else {
-            "the host has changed since"
+            "true earlier, but the host has changed"
         }
     }
 

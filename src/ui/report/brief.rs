@@ -8,9 +8,12 @@ use super::{
 };
 use crate::{content::model::duration_in_seconds, drawing::compose::non_empty};
 use runbook::{Mode, kind::loss::Topic};
-use session::EndReason;
+use session::{EndReason, OutageStatus};
 use text::compose::{JoinExt, only_if, prefixed};
-use text::{clean, words::utc_time};
+use text::{
+    clean,
+    words::{capitalized, utc_time},
+};
 
 /// Columns of the label that each line begins with.
 pub const BRIEF_LABEL_WIDTH: usize = 11;
@@ -22,8 +25,16 @@ pub fn write(account: &StatusReport) -> String {
         summary, course, ..
     } = account;
     let diagnosed = &summary.diagnosis;
-    let is_past =
-        !diagnosed.is_empty() && summary.over && summary.next.is_none() && summary.has_changed;
+    let is_mended = if summary.over {
+        summary.next.is_none()
+    } else {
+        let status = summary.downtime.map(|outage| outage.status);
+        matches!(
+            status,
+            Some(OutageStatus::Ended(_) | OutageStatus::SeenUp(_))
+        )
+    };
+    let is_past = !diagnosed.is_empty() && is_mended && summary.has_changed;
     let mut lines = vec![
         line(&format!("{}:", course.cluster), describe_state(account)),
         line(
@@ -108,10 +119,16 @@ fn describe_loss(account: &StatusReport) -> String {
     };
     let found = summary.findings.iter().filter(is_loss);
     let mut parts: Vec<_> = found.map(|one| one.details.clone()).collect();
-    if !summary.over {
-        parts.extend(describe_loss_ahead(account));
-    }
     parts.retain(|part| !part.is_empty());
+    if !summary.over
+        && let Some(ahead) = describe_loss_ahead(account)
+    {
+        parts.push(if parts.is_empty() {
+            ahead
+        } else {
+            capitalized(&ahead)
+        });
+    }
     let sentences = parts.iter().map(|part| part.trim_end_matches('.'));
     sentences.joined(". ")
 }
@@ -203,7 +220,7 @@ fn describe_loss_ahead(account: &StatusReport) -> Option<String> {
     match &summary.point_of_no_return {
         Some(point) if point.has_happened => {
             let is_ahead = losses.happened().is_none() && losses.facts().has_owners;
-            is_ahead.then(|| format!("not counted yet; {}", predicted.say(Topic::Predicted)))
+            is_ahead.then(|| format!("{} (not counted yet)", predicted.say(Topic::Predicted)))
         }
         _ if headline.is_empty() || summary.end_reason.is_some() => None,
         Some(point) => Some(format!(

@@ -96,6 +96,11 @@ fn the_banner_of_an_outdated_page_names_the_host_that_has_changed() {
         walk.look();
         let said = crate::screen::flowed(&wizard.screen(walk));
         assert!(said.contains("seen on s2: the scheduler runs"), "{said}");
+        walk.sim.world.start(0);
+        wait(walk, 10_000);
+        walk.look();
+        let said = crate::screen::flowed(&wizard.screen(walk));
+        assert!(said.contains("CHANGED west is seen up"), "{said}");
     });
 }
 
@@ -157,7 +162,10 @@ fn the_question_about_a_silent_host_goes_when_it_answers() {
             .unwrap();
         let said = page(walk);
         assert!(said.contains("type to confirm: stop"), "{said}");
-        assert!(said.contains("(s3): the host has changed since"), "{said}");
+        assert!(
+            said.contains("(s3): true earlier, but the host has changed"),
+            "{said}"
+        );
     });
 }
 
@@ -330,5 +338,46 @@ fn going_back_behind_the_start_does_not_make_the_schedulers_stopped() {
         let brief = report::brief(&walk.sim.state, walk.sim.now, true);
         assert!(brief.contains("The backup is committed"), "{brief}");
         assert!(!brief.contains("are stopped"), "{brief}");
+    });
+}
+
+#[test]
+fn the_last_page_dates_its_result_when_the_cluster_goes_down_again() {
+    at_page("start-normal", |walk| {
+        walk.end_with(&answers(Scenario::CorruptLog), driver::exit::Exit::Done);
+        let glimpse = |walk: &mut Simulation, is_up| {
+            wait(walk, 2_000);
+            let sighting = session::Sighting::Cluster { is_up: Some(is_up) };
+            walk.sim.state.glimpse(&sighting, walk.sim.now);
+            page(walk)
+        };
+        let said = glimpse(walk, true);
+        assert!(said.contains("west is UP"), "{said}");
+        let said = glimpse(walk, false);
+        assert!(said.contains("UTC, west was UP"), "{said}");
+    });
+}
+
+#[test]
+fn the_brief_says_when_the_cluster_was_found_down() {
+    at_page("stop-schedulers", |walk| {
+        let brief = report::brief(&walk.sim.state, walk.sim.now, true);
+        let found = "found DOWN at the start of this session, 2026-03-01 04:05:06 UTC";
+        assert!(brief.contains(found), "{brief}");
+    });
+}
+
+#[test]
+fn the_cause_is_history_once_the_cluster_is_up_again() {
+    story(HEALTHY, |walk| {
+        let is_history = |walk: &Simulation| {
+            let brief = report::brief(&walk.sim.state, walk.sim.now, true);
+            brief.contains("before the changes: west is still up")
+        };
+        walk.reach(&answers(Scenario::Healthy), "still-serves");
+        assert!(!is_history(walk));
+        walk.reach(&answers(Scenario::Healthy), "sweep-time");
+        walk.look();
+        assert!(is_history(walk));
     });
 }
