@@ -13,7 +13,7 @@ use crate::{
         status::{ClusterStatus, SessionSummary, StatusReport},
     },
 };
-use session::{Availability, ClusterHealth, Finding};
+use session::{Availability, ClusterHealth, Finding, Tense};
 use text::compose::{JoinExt, only_if};
 use text::words::{capitalized, duration};
 
@@ -179,7 +179,11 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport)
     } else {
         checks.reasons()
     };
-    doc.optional_fact("  ", &findings);
+    let label = match status.summary.tense {
+        Tense::Present => "  ",
+        Tense::Past => "  seen then: ",
+    };
+    doc.optional_fact(label, &findings);
 }
 
 /// Adds the result of each check; hosts with the same result share a line.

@@ -317,10 +317,10 @@ fn a_finished_session_is_told_with_its_date() {
     assert!(page.starts_with("✓ west is UP"), "{page}");
     let mut later = sim.now;
     later.utc_ms += 86_400_000;
-    for text in [
-        ui::last_page_text(&sim.state, later, 120),
-        ui::report::brief(&sim.state, sim.now, false),
-    ] {
+    let later_page = ui::last_page_text(&sim.state, later, 120);
+    assert!(!page.contains("seen then: "), "{page}");
+    assert!(later_page.contains("\n  seen then: "), "{later_page}");
+    for text in [later_page, ui::report::brief(&sim.state, sim.now, false)] {
         assert!(
             text.contains("On 2026-03-01 at 04:05:06 UTC, west was UP"),
             "{text}"
