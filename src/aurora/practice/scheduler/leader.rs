@@ -121,10 +121,11 @@ impl RegisteredLeader<'_> {
     async fn do_routine(&self) -> Option<()> {
         let (_working, now) = (self.core.routine.lock().await, now_ms());
         let round = busy::Round::after(&self.core.state.borrow(), now);
-        self.transact(round.ops).await?;
+        // As in Aurora, the log has a task's end after the master, and its start before.
         for id in &round.ended {
             self.kill(id, "the routine of a busy cluster").await?;
         }
+        self.transact(round.ops).await?;
         let tasks = round
             .started
             .iter()
