@@ -183,6 +183,20 @@ impl MasterTasks {
         self.insert(task, |earlier| !earlier.is_alive() && task.state.is_alive())
     }
 
+    /// Marks each task as finished that no longer runs in a later table. Returns how many of them were running.
+    pub(crate) fn end_as_in(&mut self, later: &Self) -> u64 {
+        let mut were_running = 0;
+        for (position, row) in self.rows.iter_mut().enumerate() {
+            let id = self.ids.get(Symbol(position as u32));
+            let goes_on = later.find(id).is_some_and(|task| task.state.is_alive());
+            if row.state.is_alive() && !goes_on {
+                were_running += u64::from(row.state == TaskState::Running);
+                row.state = TaskState::Finished;
+            }
+        }
+        were_running
+    }
+
     /// Returns the tasks that run or are about to.
     pub fn alive(&self) -> impl Iterator<Item = TaskView<'_, TaskState>> {
         self.iter().filter(|task| task.state.is_alive())

@@ -41,6 +41,8 @@ pub struct SchedulerState {
     pub stored: Vec<String>,
     pub vars: String,
     pub state: String,
+    /// Replaces `state` once that has been read.
+    pub next_state: Option<String>,
     pub counters: String,
     calls: Vec<String>,
     /// Drop the connection instead of answering a commit.
@@ -93,7 +95,11 @@ fn answer(mut stream: TcpStream, held: &Shared) {
         "/vars" if !held.vars.is_empty() => ("200 OK", held.vars.clone()),
         "/state" if !held.state.is_empty() => {
             held.states_read += 1;
-            ("200 OK", held.state.clone())
+            let state = held.state.clone();
+            if let Some(next) = held.next_state.take() {
+                held.state = next;
+            }
+            ("200 OK", state)
         }
         "/metrics/snapshot" if !held.counters.is_empty() => ("200 OK", held.counters.clone()),
         "/api" => match call(&mut held, &body) {

@@ -208,6 +208,36 @@ async fn the_disasters_of_a_real_site_get_their_best_plan() {
 }
 
 #[tokio::test]
+async fn a_task_that_starts_or_ends_while_the_logs_are_read_is_no_kill_of_the_replay() {
+    let (dir, disaster) = (tempfile::tempdir().unwrap(), "disasters/busy-cluster");
+    let (world, known) = diagnosed_as(dir.path(), disaster, 3).await;
+    let recorded = testing::replicas::directory(disaster).files()["master"].clone();
+    let mut without: serde_json::Value = serde_json::from_slice(&recorded).unwrap();
+    without["frameworks"][0]["active"] = true.into();
+    without["frameworks"][0]["connected"] = true.into();
+    let mut with = without.clone();
+    let tasks = with["frameworks"][0]["tasks"].as_array_mut().unwrap();
+    let mut unknown = tasks[0].clone();
+    unknown["id"] = format!("{}-2", unknown["id"].as_str().unwrap()).into();
+    tasks.push(unknown);
+
+    let held = super::kinds::Shared::default();
+    let master = super::kinds::server(&held);
+    let kind = json!({ "recovery_plans": { "backups": "found", "replicas": "replicas", "master": master } });
+    let kills = async |before: &serde_json::Value, after: &serde_json::Value| {
+        held.lock().unwrap().state = before.to_string();
+        held.lock().unwrap().next_state = Some(after.to_string());
+        let plans = run_check(&world, kind.clone(), &known).await.outputs;
+        assert_eq!(plans["first"]["way"], "replay", "{plans}");
+        ["first", "backup"].map(|way| plans[way]["kills"].as_u64().expect("a count"))
+    };
+    let [replay, backup] = kills(&without, &without).await;
+    assert_eq!(kills(&with, &with).await, [replay + 1, backup + 1]);
+    assert_eq!(kills(&without, &with).await, [replay, backup + 1]);
+    assert_eq!(kills(&with, &without).await, [replay, backup]);
+}
+
+#[tokio::test]
 async fn the_log_of_a_returned_host_makes_a_better_plan() {
     let dir = tempfile::tempdir().unwrap();
     let (world, mut known) = diagnosed_as(dir.path(), DISASTER, 0).await;

@@ -154,6 +154,7 @@ impl Probe for RecoveryPlans {
         let chosen = context
             .optional_result(self.chosen.as_ref())
             .and_then(|outputs: ChosenOutputs| outputs.chosen);
+        let live = fetch_live_side(context, self.master.as_str()).await;
         let (logs, mut details) = self.read_logs(context, chosen.as_ref()).await;
         // It may have the best data.
         for host in context
@@ -165,12 +166,11 @@ impl Probe for RecoveryPlans {
                     .with_cause(Cause::HostUnreachable { host: host.clone() }));
             }
         }
-        let mut sources = Sources::new(
-            context,
-            &self.replicas,
-            logs,
-            fetch_live_side(context, self.master.as_str()).await,
-        );
+        let mut sources = Sources::new(context, &self.replicas, logs, live);
+        // A file that is saved must fit every task.
+        if sources.is_served() && !self.save {
+            sources.add_later_answer(fetch_live_side(context, self.master.as_str()).await);
+        }
         let mut built = Built {
             warnings: details
                 .iter()

@@ -6,7 +6,10 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use super::{Way, backup_soundness, best_backup, costs::Costs, file::PlanFile, parked::Parked};
+use super::{
+    Way, backup_soundness, best_backup, costs::Costs, file::PlanFile, lists_every_task,
+    parked::Parked,
+};
 use crate::{
     backup_files::{
         backup_cache::{self, Proof},
@@ -18,7 +21,7 @@ use crate::{
 use actions::prelude::*;
 use aurora::{
     impact::{BackupSide, LiveSide, MasterAnswer},
-    mesos::state::MasterState,
+    mesos::state::{FrameworkStatus, MasterState},
     replay::{self, AppliedLog, LogPayloads, Moments, ReplayError, ReplayReport, Setback, Wanted},
 };
 use hosts::{known_digests::sha256_of_bytes, lock};
@@ -66,6 +69,8 @@ type LastApplied = Mutex<Option<Arc<Applied>>>;
 #[derive(Clone)]
 pub(super) struct Sources {
     pub live: Arc<LiveSide>,
+    /// What the logs are compared with: the tasks that ran for as long as the logs were read.
+    lasting: Arc<LiveSide>,
     pub logs: Arc<Vec<FetchedLog>>,
     quorum: usize,
     applied: Option<Arc<Applied>>,
@@ -83,11 +88,36 @@ impl Sources {
             .filter(|host| !context.is_excluded(host));
         logs.sort_by(|one, other| one.host.cmp(&other.host));
         let group = included.count() + context.excluded_hosts().len();
+        let live = Arc::new(live);
         Self {
-            live: live.into(),
+            lasting: live.clone(),
+            live,
             logs: logs.into(),
             quorum: group / 2 + 1,
             applied: None,
+        }
+    }
+
+    /// True if a scheduler starts and ends tasks.
+    pub fn is_served(&self) -> bool {
+        let mut frameworks = self
+            .master()
+            .into_iter()
+            .flat_map(MasterState::aurora_frameworks);
+        frameworks.any(|framework| framework.status == FrameworkStatus::Active)
+    }
+
+    /// Adds an answer from after the reading of the logs to the one from before it. A task that has started or ended in
+    /// between is in the logs by the time of the stop, so a replay does not kill it.
+    pub fn add_later_answer(&mut self, later: LiveSide) {
+        self.live = later.into();
+        if lists_every_task(&self.live)
+            && let MasterAnswer::Answered(later) = &self.live.master
+            && let MasterAnswer::Answered(earlier) = &mut Arc::make_mut(&mut self.lasting).master
+        {
+            earlier.end_tasks_as_in(later);
+        } else {
+            self.lasting = self.live.clone();
         }
     }
 
@@ -117,10 +147,7 @@ impl Sources {
     }
 
     fn master(&self) -> Option<&MasterState> {
-        match &self.live.master {
-            MasterAnswer::Answered(state) => Some(state),
-            MasterAnswer::NoAnswer(_) => None,
-        }
+        self.lasting.master.state()
     }
 
     /// Applies the logs to the backup of this entry. From then on, the costs of a plan include its setbacks.
@@ -257,7 +284,7 @@ impl Sources {
             describe_replay(&report, adopt.len()),
             &side_of(&bytes)?,
             BTreeSet::new(),
-            &self.live,
+            &self.lasting,
         );
         (costs.offer.has_holes, costs.offer.adopts) = (report.has_holes(), adopt);
         costs.offer.holes_from_ms = report.holes_from_ms();
@@ -289,7 +316,8 @@ impl Sources {
             let histories = sources.histories()?;
             let log = histories.first().ok_or(ReplayError::Truncated)?;
             let moments = Moments::of(log)?;
-            let (bytes, report) = replay::rewind(&backup, log, position, sources.master())?;
+            let (bytes, report) =
+                replay::rewind(&backup, log, position, sources.live.master.state())?;
             let mut costs = Costs::of(
                 Way::Moment,
                 what,

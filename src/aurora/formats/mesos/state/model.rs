@@ -216,6 +216,19 @@ impl MasterState {
         })
     }
 
+    /// Ends the tasks that no longer run in a later answer. The others have run for the whole time between the two.
+    pub fn end_tasks_as_in(&mut self, later: &Self) {
+        for framework in &mut self.frameworks {
+            let Some(later) = later.framework(&framework.id) else {
+                continue;
+            };
+            let ended = framework.tasks.end_as_in(&later.tasks);
+            if let Some(counters) = &mut self.counters {
+                counters.running = counters.running.saturating_sub(ended);
+            }
+        }
+    }
+
     /// Returns whether the counters could show more than this answer.
     pub fn needs_counters(&self) -> bool {
         self.can_hide() || !self.shows_aurora() || !self.shows_tasks()
