@@ -96,6 +96,9 @@ fn abandon_keeps_a_backup_that_was_committed_by_hand() {
     terminal.press("\t");
     terminal.confirm("it was committed by hand");
     terminal.follow_until(|text| text.contains("The session is over"));
+    // The wizard is still open, but what it sees no longer gets into the record.
+    let brief = rig.run(&["brief", "last"]).out;
+    assert!(brief.contains("practice was UP"), "{brief}");
     terminal.press("q");
     terminal.code();
     before.assert_flags_restored();
