@@ -13,9 +13,9 @@ use crate::{
         status::{ClusterStatus, SessionSummary, StatusReport},
     },
 };
-use session::{Availability, ClusterHealth, Finding, Tense};
+use session::{Availability, ClusterHealth, Finding};
 use text::compose::{JoinExt, only_if};
-use text::words::{capitalized, duration};
+use text::words::{capitalized, duration, time_of_day};
 
 pub fn write_page(account: &StatusReport, doc: &mut Doc) {
     let summary = &account.summary;
@@ -179,11 +179,11 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport)
     } else {
         checks.reasons()
     };
-    let label = match status.summary.tense {
-        Tense::Present => "  ",
-        Tense::Past => "  seen then: ",
-    };
-    doc.optional_fact(label, &findings);
+    // Nothing repeats these checks, and another host may lead a moment later.
+    if !findings.is_empty() {
+        let at = time_of_day(checks.checked_at.utc_ms);
+        doc.fact("  ", &format!("at {at}: {findings}"));
+    }
 }
 
 /// Adds the result of each check; hosts with the same result share a line.

@@ -315,12 +315,13 @@ fn a_finished_session_is_told_with_its_date() {
     let sim = ended(&["s1", "s2", "s3"], Some(0), false);
     let page = ui::last_page_text(&sim.state, sim.now, 120);
     assert!(page.starts_with("✓ west is UP"), "{page}");
+    assert!(page.contains("\n  at 04:05:06 UTC: "), "{page}");
     let mut later = sim.now;
     later.utc_ms += 86_400_000;
-    let later_page = ui::last_page_text(&sim.state, later, 120);
-    assert!(!page.contains("seen then: "), "{page}");
-    assert!(later_page.contains("\n  seen then: "), "{later_page}");
-    for text in [later_page, ui::report::brief(&sim.state, sim.now, false)] {
+    for text in [
+        ui::last_page_text(&sim.state, later, 120),
+        ui::report::brief(&sim.state, sim.now, false),
+    ] {
         assert!(
             text.contains("On 2026-03-01 at 04:05:06 UTC, west was UP"),
             "{text}"
