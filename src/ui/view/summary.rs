@@ -179,7 +179,7 @@ fn write_headline(doc: &mut Doc, service: &ClusterStatus, status: &StatusReport)
     } else {
         checks.reasons()
     };
-    // Nothing repeats these checks, and another host may lead a moment later.
+    // These checks are not repeated, and the leader may change at any time.
     if !findings.is_empty() {
         let at = time_of_day(checks.checked_at.utc_ms);
         doc.fact("  ", &format!("at {at}: {findings}"));

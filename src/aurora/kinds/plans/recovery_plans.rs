@@ -167,7 +167,7 @@ impl Probe for RecoveryPlans {
             }
         }
         let mut sources = Sources::new(context, &self.replicas, logs, live);
-        // A file that is saved must fit every task.
+        // A saved file may be restored, so no task is left out of its comparison.
         if sources.is_served() && !self.save {
             sources.add_later_answer(fetch_live_side(context, self.master.as_str()).await);
         }

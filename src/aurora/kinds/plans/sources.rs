@@ -69,7 +69,7 @@ type LastApplied = Mutex<Option<Arc<Applied>>>;
 #[derive(Clone)]
 pub(super) struct Sources {
     pub live: Arc<LiveSide>,
-    /// What the logs are compared with: the tasks that ran for as long as the logs were read.
+    /// The tasks that ran both before and after the logs were read. A replay is compared with these.
     lasting: Arc<LiveSide>,
     pub logs: Arc<Vec<FetchedLog>>,
     quorum: usize,
@@ -107,8 +107,8 @@ impl Sources {
         frameworks.any(|framework| framework.status == FrameworkStatus::Active)
     }
 
-    /// Adds an answer from after the reading of the logs to the one from before it. A task that has started or ended in
-    /// between is in the logs by the time of the stop, so a replay does not kill it.
+    /// Adds the master's answer from after the logs were read. If a task has started or ended since the first answer,
+    /// the logs will know that by the stop, so a replay does not kill it.
     pub fn add_later_answer(&mut self, later: LiveSide) {
         self.live = later.into();
         if lists_every_task(&self.live)

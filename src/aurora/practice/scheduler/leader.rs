@@ -121,7 +121,7 @@ impl RegisteredLeader<'_> {
     async fn do_routine(&self) -> Option<()> {
         let (_working, now) = (self.core.routine.lock().await, now_ms());
         let round = busy::Round::after(&self.core.state.borrow(), now);
-        // As in Aurora, the log has a task's end after the master, and its start before.
+        // As in Aurora, a task ends on the master first, and starts in the log first.
         for id in &round.ended {
             self.kill(id, "the routine of a busy cluster").await?;
         }
